@@ -51,7 +51,7 @@ fn a_release_has_all_files() {
     }
     let release = find(".tar.gz").replace(".tar.gz", "");
     let read = |file: &str| std::fs::read_to_string(directory.path().join(&release).join(file)).unwrap();
-    // What the image copies is in the release.
+    // The release contains all files that the image copies.
     let image = read("deploy/docker/Dockerfile");
     let copied = image.lines().find_map(|line| line.strip_prefix("COPY ")).unwrap();
     let programs: Vec<&str> = copied.split(' ').take_while(|word| !word.starts_with('/')).collect();

@@ -57,7 +57,7 @@ pub enum DecodeError {
 /// only one of them is set. Encoding and decoding only this field is ten times as fast.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Envelope {
-    /// Unique in the cluster, also after restarts. 0 if nobody waits for the result.
+    /// Unique in the cluster, also after restarts. 0 if no call waits for the result.
     pub id: u64,
     /// The user. `None` without authentication or without a user name.
     pub who: Option<Identity>,

@@ -2,7 +2,7 @@
 //!
 //! The `raft` thread never blocks on the others. It sends rounds to `wal`, and committed entries to `apply`, which runs
 //! the state machine. `wal` writes everything that arrived during its last sync at once. Both report back through an
-//! atomic counter. Short turns of the `raft` thread run on the thread that has news for it, see [`turns`].
+//! atomic counter. Short turns of the `raft` thread run on the thread that has an input for it, see [`turns`].
 
 mod announcer;
 pub(crate) mod apply_thread;

@@ -11,7 +11,7 @@
 //! # Invariants
 //! - All members of a token get the same [`Found`], or an error.
 //! - The size of answers, the number of redirects and the duration of requests are limited. Only the wait
-//!   for other members has no limit, because discovery consists of it. The log says which members are
+//!   for other members has no limit, because they may start much later. The log says which members are
 //!   missing.
 //! - Temporary failures are retried, with increasing pauses ([`Pauses`]). Other failures end with a
 //!   [`DiscoveryError`].

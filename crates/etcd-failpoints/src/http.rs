@@ -49,7 +49,7 @@ fn respond(mut request: Request) {
         (Ok(_), Method::Delete) => delete(&name),
         (Ok(_), _) => (405, "use GET, PUT or DELETE\n".to_owned()),
     };
-    // If the client is gone, nobody needs the response.
+    // The response is not needed if the client has disconnected.
     let _ = request.respond(Response::from_string(text).with_status_code(status));
 }
 

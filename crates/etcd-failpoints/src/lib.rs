@@ -63,7 +63,7 @@ pub fn start() -> Result<(), StartError> {
     Ok(())
 }
 
-/// Does what `place` is set to. A place that is set to return an error does nothing here.
+/// Runs the action of `place`. A place that is set to return an error does nothing here.
 #[inline]
 pub fn reach(place: Place) {
     let _ = try_reach(place);
@@ -78,7 +78,7 @@ pub async fn reach_async(place: Place) {
     let _ = place;
 }
 
-/// Does what `place` is set to.
+/// Runs the action of `place`.
 ///
 /// # Errors
 /// If it is set to return an error.

@@ -35,7 +35,7 @@ places! {
     RaftBeforeSave = "raftBeforeSave",
     /// The log has written and synced them; no message was sent yet that depends on them.
     RaftAfterSave = "raftAfterSave",
-    /// Raft is about to hear that its changes are durable.
+    /// Raft is about to be notified that its changes are durable.
     RaftBeforeAdvance = "raftBeforeAdvance",
     /// The state machine is about to install a received snapshot.
     RaftBeforeApplySnap = "raftBeforeApplySnap",
@@ -109,7 +109,7 @@ places! {
     BeforeServeHTTPLeaseRenew = "beforeServeHTTPLeaseRenew",
     /// The leader is about to renew a lease, and to remove its checkpoint if there is one.
     BeforeCheckpointInLeaseRenew = "beforeCheckpointInLeaseRenew",
-    /// A watch stream is about to send what waits in it.
+    /// A watch stream is about to send its queued responses.
     BeforeSendWatchResponse = "beforeSendWatchResponse",
     /// A streamed range is about to read its pairs, or has sent a message and goes on.
     BeforeRangeStreamChunk = "beforeRangeStreamChunk",
@@ -117,7 +117,7 @@ places! {
     BeforeMoveVictims = "beforeMoveVictims",
     /// Watchers are about to read changes that they have missed.
     BeforeSyncWatchers = "beforeSyncWatchers",
-    /// A watch stream is about to tell its progress.
+    /// A watch stream is about to send a progress notification.
     BeforeProgressIfSync = "beforeProgressIfSync",
 }
 

@@ -24,7 +24,7 @@ pub use user::{User, network};
 /// 1. If another user uses more than the growing share's user would use, one share of that user ends: the one
 ///    that has stalled the longest.
 /// 2. Otherwise the share that has stalled the longest ends, if it has stalled for at least `patience`. It must
-///    belong to the same user, or to one that uses at least as much. So nobody loses a share to a user that
+///    belong to the same user, or to one that uses at least as much. So no user loses a share to a user that
 ///    uses more.
 /// 3. Otherwise the share cannot grow.
 ///

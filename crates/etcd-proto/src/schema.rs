@@ -1,7 +1,7 @@
-//! What the client API's messages consist of, as a table: for whoever turns them into another form, such as JSON.
+//! A table of the client API's messages and their fields, for conversions to other formats, such as JSON.
 //!
-//! Generated from the same `.proto` files as the messages themselves. It holds what the services can reach and
-//! nothing else.
+//! Generated from the same `.proto` files as the messages themselves. It only contains the messages that the
+//! services use.
 //!
 //! ```
 //! use etcd_proto::schema::{Kind, METHODS};
@@ -14,39 +14,39 @@
 /// A gRPC method.
 #[derive(Debug)]
 pub struct Method {
-    /// As it is called: `/etcdserverpb.KV/Range`.
+    /// The path of the call: `/etcdserverpb.KV/Range`.
     pub path: &'static str,
     /// The request message.
     pub request: &'static Message,
     /// The response message.
     pub response: &'static Message,
-    /// Whether it takes any number of requests.
+    /// Whether the requests are a stream.
     pub streams_requests: bool,
-    /// Whether it gives any number of answers.
+    /// Whether the responses are a stream.
     pub streams_responses: bool,
 }
 
 /// A message.
 #[derive(Debug)]
 pub struct Message {
-    /// With its package: `etcdserverpb.RangeRequest`.
+    /// The name with its package: `etcdserverpb.RangeRequest`.
     pub name: &'static str,
-    /// By number, ascending.
+    /// The fields, sorted by number.
     pub fields: &'static [Field],
 }
 
-/// A field of a message. Members of a `oneof` are fields as others are.
+/// A field of a message. Members of a `oneof` are listed as normal fields.
 #[derive(Debug)]
 pub struct Field {
-    /// On the wire.
+    /// The field number in the encoded message.
     pub number: u32,
-    /// As the `.proto` file has it: `range_end`.
+    /// The name in the `.proto` file: `range_end`.
     pub name: &'static str,
-    /// As JSON likes it: `rangeEnd`.
+    /// The name in JSON: `rangeEnd`.
     pub json_name: &'static str,
     /// The kind of its value.
     pub kind: Kind,
-    /// Whether it holds any number of them.
+    /// Whether the field is a list.
     pub is_repeated: bool,
 }
 
@@ -68,7 +68,7 @@ pub enum Kind {
 /// An enumeration.
 #[derive(Debug)]
 pub struct Enum {
-    /// As Go calls it: `etcdserverpb.RangeRequest_SortOrder`.
+    /// The name in Go: `etcdserverpb.RangeRequest_SortOrder`.
     pub name: &'static str,
     /// Numbers and names, in the order of the `.proto` file.
     pub values: &'static [(i32, &'static str)],

@@ -1,4 +1,4 @@
-//! `Debug` of the messages that hold passwords and tokens: without them, so that no log can show one.
+//! `Debug` for messages with passwords or tokens. It hides these fields, so that they are never logged.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use crate::etcdserverpb::{
     InternalAuthenticateRequest,
 };
 
-/// Shows that there is something, and not what.
+/// A placeholder for a secret value.
 struct Hidden(bool);
 
 impl fmt::Debug for Hidden {
@@ -21,7 +21,7 @@ macro_rules! debug {
     ($($message:ident { $($shown:ident),*; $($hidden:ident),* })*) => {
         $(impl fmt::Debug for $message {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                // Names every field: a new one does not compile until somebody has decided.
+                // Names every field: a new one does not compile until it is listed as public or secret.
                 let Self { $($shown,)* $($hidden,)* } = self;
                 f.debug_struct(stringify!($message))
                     $(.field(stringify!($shown), $shown))*

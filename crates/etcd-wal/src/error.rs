@@ -107,7 +107,7 @@ pub enum OpenError {
         path: PathBuf,
         /// Where the damaged record begins.
         offset: u64,
-        /// In what way.
+        /// The kind of damage.
         damage: Damage,
     },
     /// The log has no committed mark at or before the index that the storage holds: log and storage do not

@@ -23,7 +23,7 @@ pub fn discovery_service() -> PathBuf {
     companion("ETCD_DISCOVERY_SERVICE_BIN", "etcd-discovery-service")
 }
 
-/// The `etcdctl` of this workspace: what `ETCD_CTL_BIN` names, or the neighbour of the server.
+/// Returns the `etcdctl` of this workspace: `ETCD_CTL_BIN`, or the program beside the server.
 ///
 /// # Panics
 /// When there is none: `cargo xtask test` builds it.

@@ -5,7 +5,7 @@
 //! leader, and starts an election within a few ticks.
 //!
 //! This is safe, because a member may start an election at any time. It does not disturb a leader that other members
-//! still hear: a pre-vote does not change the term, and these members ignore it.
+//! can reach: a pre-vote does not change the term, and these members ignore it.
 
 use raft::{INVALID_ID, StateRole};
 
@@ -35,7 +35,7 @@ impl Core {
     pub fn report_ended(&mut self, id: u64) {
         let raft = &mut self.raw.raft;
         let was_leader = id != INVALID_ID && raft.leader_id == id && raft.state == StateRole::Follower;
-        // Without pre-votes, an election could replace a leader that others still hear.
+        // Without pre-votes, an election could replace a leader that others can still reach.
         if !was_leader || !self.options.pre_vote {
             return;
         }

@@ -84,7 +84,7 @@ impl<S: 'static> Turn for RaftThread<S> {
             return None;
         }
         let paced = self.pace.next_request_at();
-        // Otherwise, news have arrived during the turn.
+        // Otherwise, inputs have arrived during the turn.
         self.may_rest(paced.is_some()).then(|| {
             let others = [paced, self.announcer.due_at()];
             others.into_iter().flatten().fold(self.next_tick, Instant::min)
@@ -108,7 +108,7 @@ impl<S: 'static> RaftThread<S> {
         }
     }
 
-    /// Publishes which news need a turn. Returns whether there are none yet. `is_paced` is whether the next read index
+    /// Publishes which inputs need a turn. Returns whether there are none yet. `is_paced` is whether the next read index
     /// request has a fixed time.
     fn may_rest(&mut self, is_paced: bool) -> bool {
         let core = self.core.awaits();

@@ -20,7 +20,7 @@ pub(crate) struct Shared {
     pub(crate) persisted: AtomicU64,
     /// The newest applied index. `apply` stores it.
     pub(crate) applied: AtomicU64,
-    /// The news that need a turn; see [`Shared::set_awaited`].
+    /// The inputs that need a turn; see [`Shared::set_awaited`].
     awaits_persisted: AtomicBool,
     awaits_applied: AtomicBool,
     awaits_readers: AtomicBool,
@@ -42,7 +42,7 @@ pub(crate) struct Shared {
     turns: Turns,
 }
 
-/// The news that need a turn at once. All others can wait for the next turn.
+/// The inputs that need a turn at once. All others can wait for the next turn.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Awaited {
     /// A round is durable.
@@ -83,12 +83,12 @@ impl Shared {
         &self.turns
     }
 
-    /// Wakes the `raft` thread for rare news.
+    /// Wakes the `raft` thread for rare inputs.
     pub(crate) fn wake(&self) {
         self.turns.wake();
     }
 
-    /// Sets which news need a turn. The caller must check for them once more afterwards, so that none are missed.
+    /// Sets which inputs need a turn. The caller must check for them once more afterwards, so that none are missed.
     pub(crate) fn set_awaited(&self, awaited: Awaited) {
         self.awaits_persisted.store(awaited.persisted, Ordering::SeqCst);
         self.awaits_applied.store(awaited.applied, Ordering::SeqCst);
@@ -130,7 +130,7 @@ impl Shared {
         }
     }
 
-    /// Runs a turn for news that the caller has queued or stored, or leaves it to another thread.
+    /// Runs a turn for inputs that the caller has queued or stored, or leaves it to another thread.
     pub(crate) fn notify(&self) {
         if let Err(panic) = self.turns.notify() {
             self.fail_after("a turn of the raft thread", panic);

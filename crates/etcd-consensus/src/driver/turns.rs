@@ -1,6 +1,6 @@
 //! Runs the turns of the `raft` thread, also on other threads.
 //!
-//! Waking a thread takes longer than most turns. So a thread with news runs the turn itself, unless another thread
+//! Waking a thread takes longer than most turns. So a thread with an input runs the turn itself, unless another thread
 //! runs one at that moment. The `raft` thread runs turns that are due at a certain time, and those with much work.
 
 use std::any::Any;
@@ -16,8 +16,8 @@ pub(crate) trait Turn: Send {
     /// Returns whether much work is waiting, which would delay another thread for long.
     fn is_long(&self) -> bool;
 
-    /// Handles all news. Returns the time of the next turn if there are no other news before. Returns `None` if there
-    /// is more to do at once.
+    /// Handles all inputs. Returns the latest time for the next turn. Returns `None` if there is
+    /// more to do at once.
     fn run(&mut self) -> Option<Instant>;
 
     /// Ends the log. This is the last call.
@@ -73,7 +73,7 @@ impl Turns {
         Ok(())
     }
 
-    /// Handles news that the caller has queued or stored: runs a turn on this thread, or leaves it to another one.
+    /// Handles inputs that the caller has queued or stored: runs a turn on this thread, or leaves it to another one.
     pub(crate) fn notify(&self) -> Result<(), Panic> {
         self.has_news.store(true, Ordering::SeqCst);
         fence(Ordering::SeqCst);
@@ -106,7 +106,7 @@ impl Turns {
         }
     }
 
-    /// Returns whether another thread had news while this one was running a turn.
+    /// Returns whether another thread had an input while this one was running a turn.
     fn has_missed_news(&self) -> bool {
         fence(Ordering::SeqCst);
         self.has_news.load(Ordering::SeqCst)

@@ -57,7 +57,7 @@ pub fn log_settings(config: &Config, versions: Versions<'_>) {
         discovery_srv = discovery.srv,
         downgrade_check_interval = show_duration(config.downgrade_check_time),
         max_learners = config.max_learners,
-        // The only level that there is, whatever the flag says.
+        // This server has only this level. The flag does not change it.
         v2_deprecation = "write-only",
         "starting an etcd server"
     );

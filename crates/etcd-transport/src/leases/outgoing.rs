@@ -1,4 +1,4 @@
-//! Responses that may be large. Everybody who can reach the peer port can request them, and not read them.
+//! Responses that may be large. Any client of the peer port can request them and leave them unread.
 
 use std::io;
 use std::pin::Pin;

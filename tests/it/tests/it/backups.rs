@@ -8,7 +8,7 @@ use etcd_testkit::{Signal, initial_cluster};
 
 use crate::lone::Lone;
 
-/// Runs `etcdutl`, and gives what it says on standard output.
+/// Runs `etcdutl`, and returns its standard output.
 fn utl(arguments: &[&str]) -> String {
     let output = Command::new(etcdutl()).args(arguments).output().unwrap();
     assert!(output.status.success(), "etcdutl {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));

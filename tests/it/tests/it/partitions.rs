@@ -62,13 +62,13 @@ fn an_isolated_follower_refuses_writes_and_does_not_disturb_the_others() {
 fn connections_that_work_in_one_direction_do_not_stop_the_cluster() {
     let (mut cluster, runtime) = (start(members()), runtime());
     let urls = cluster.client_urls();
-    // A follower hears nothing, but is heard.
+    // A follower can send, but not receive.
     let (leader, [deaf, _]) = followers(&mut cluster);
     cluster.cut(leader, deaf).unwrap();
     put_until_it_works(&runtime, &urls[leader], "without one follower");
     assert_healed(&mut cluster, &runtime, &["without one follower"]);
 
-    // The leader hears nothing, but is heard. It must give up, so that the others can elect a new one.
+    // The leader can send, but not receive. It must give up, so that the others can elect a new one.
     let (leader, [one, other]) = followers(&mut cluster);
     cluster.cut(one, leader).unwrap();
     cluster.cut(other, leader).unwrap();

@@ -145,7 +145,7 @@ impl Watcher {
         let events: Vec<_> = events.filter(|event| !self.leaves_out(event)).cloned().collect();
         let (sent, is_wanted) = match response.events.last() {
             Some(last) => (revision(last), !events.is_empty()),
-            // The member tells that it has sent all events up to this revision.
+            // The member reports that it has sent all events up to this revision.
             None => (response.header.map_or(0, |header| header.revision), self.options.progress_notify),
         };
         self.next = self.next.max(sent + 1);

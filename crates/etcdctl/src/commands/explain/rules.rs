@@ -185,7 +185,7 @@ fn versions(facts: &Facts, findings: &mut Vec<Finding>) {
     if old == new {
         return;
     }
-    // Members of Go's etcd must be neighbours while a cluster is upgraded. Those of this server work beside all of them.
+    // Members of Go's etcd may differ by one minor version. This server works with 3.5 and later.
     let severity = if old >= ClusterVersion::OLDEST { Warning } else { Critical };
     let problem = format!("run different versions: {} {}, {} {}", oldest.1, oldest.0, newest.1, newest.0);
     let mend = "finish the upgrade or the migration, one member after the other";

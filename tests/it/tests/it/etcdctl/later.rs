@@ -1,10 +1,10 @@
-//! This `etcdctl` prints what Go's 3.7 prints. This is what 3.4 and 3.5 print otherwise.
+//! This `etcdctl` has the output of Go's 3.7. This file lists the differences from 3.4 and 3.5.
 
 use etcd_it::Answer;
 
 use super::script::{AS_ROOT, How};
 
-/// Commands to which 3.7 says more, a word of the line, and what it says.
+/// Commands with more output in 3.7: the command, a word of its line, and the difference.
 const LATER: [(&str, &str, &str); 11] = [
     ("defrag", "", "how long it took"),
     ("endpoint hashkv", "", "the revision"),
@@ -49,9 +49,9 @@ fn words(answer: &Answer) -> Vec<String> {
     let mut text = format!("{}{}", answer.stdout, answer.stderr);
     for (old, new) in [
         ("_", ""),
-        // Narrow tables have no space left when numbers are.
+        // Older tables can have no space between a number and its unit.
         ("0B", "0 B"),
-        // At a deadline either side may be the first to say so.
+        // Either the client or the server may report a timeout first.
         ("context deadline exceeded", "etcdserver: request timed out"),
     ] {
         text = text.replace(old, new);

@@ -30,7 +30,7 @@ fn endpoints_that_are_dead_or_silent_fail_no_command() {
     let lone = Lone::new();
     let _server = lone.start();
     let dead = reserve_ports(1).unwrap();
-    // It accepts, and never says anything: a member that is frozen.
+    // It accepts connections but never responds, like a frozen member.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let dead = format!("127.0.0.1:{}", dead[0].get());
     let silent = silent.local_addr().map(|address| (silent, address.to_string())).unwrap();

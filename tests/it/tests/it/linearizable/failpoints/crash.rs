@@ -66,7 +66,7 @@ fn leads(cluster: &TestCluster, member: usize) -> Option<bool> {
     cluster.member(member).probe().metrics().ok().map(|metrics| metrics.is_leader())
 }
 
-/// Does what makes `victim` reach the failpoint. It may have ended already.
+/// Makes `victim` reach the failpoint. It may have ended already.
 fn provoke(load: &mut Load, case: &Case, victim: usize) {
     match case.cause {
         Cause::Load => {}

@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Request {
-    /// Sets the peer URLs of a member to what they are.
+    /// Sets the peer URLs of a member to their current values.
     UpdateMember,
     Defragment,
     /// Compacts everything that was written.
