@@ -43,9 +43,7 @@ pub trait Replica: Accounts + Maintenance + Membership {
     /// Waits until a range can be opened: until the replica is up to date, unless `serializable` is set, and until the
     /// client has read most of its previous responses. Then checks the permission. [`Replica::open_range`] is called
     /// after this, with `serializable` set.
-    async fn permit_range(&self, _caller: &Caller, _request: &RangeRequest) -> Result<(), Error> {
-        Ok(())
-    }
+    async fn permit_range(&self, caller: &Caller, request: &RangeRequest) -> Result<(), Error>;
 
     /// Opens a range that is read in parts. The read is linearizable unless `serializable` is set. Returns `None` if
     /// the replica does not support this. Then [`Replica::range`] is called instead.

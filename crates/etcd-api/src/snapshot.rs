@@ -36,6 +36,11 @@ impl ServerStream for Snapshot {
         true
     }
 
+    async fn permit(_request: &SnapshotRequest, _call: &Call) -> Result<(), Error> {
+        // The table of calls requires the role `root`, which is already checked.
+        Ok(())
+    }
+
     async fn prepare(_request: SnapshotRequest, call: &Call) -> Result<Producer, Error> {
         let source = call.replica.snapshot().await?;
         Ok(Box::new(move |sink| send(&*source, sink)))

@@ -59,6 +59,10 @@ impl Replica for Fixed {
         Ok(super::answer().into())
     }
 
+    async fn permit_range(&self, _caller: &Caller, _request: &RangeRequest) -> Result<(), Error> {
+        Ok(())
+    }
+
     async fn put(&self, _caller: &Caller, _request: PutRequest) -> Result<PutResponse, Error> {
         Ok(PutResponse::default())
     }

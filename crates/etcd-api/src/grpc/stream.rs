@@ -50,9 +50,7 @@ pub(crate) trait ServerStream: 'static {
 
     /// Validates the request, and waits for everything that needs no slot. So a client without permission never has
     /// one.
-    fn permit(_request: &Self::Request, _call: &Call) -> impl Future<Output = Result<(), Error>> + Send {
-        std::future::ready(Ok(()))
-    }
+    fn permit(request: &Self::Request, call: &Call) -> impl Future<Output = Result<(), Error>> + Send;
 
     /// Opens the data that the response contains. The call has a slot from now on.
     fn prepare(request: Self::Request, call: &Call) -> impl Future<Output = Result<Producer, Error>> + Send;
