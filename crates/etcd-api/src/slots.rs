@@ -29,12 +29,12 @@ const WAITING: usize = 256;
 /// The slots of one type. Clones share them.
 #[derive(Clone)]
 pub(crate) struct Slots {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<SlotState>>,
     /// The clients that wait. If there are too many, one of the user with the most waiting clients is refused.
     waiting: FairLimit,
 }
 
-struct State {
+struct SlotState {
     table: Table,
     /// The clients that have a slot or wait for one.
     tickets: HashMap<Id, Arc<Ticket>>,
@@ -56,7 +56,7 @@ pub(crate) struct Slot {
 
 impl Slots {
     pub(crate) fn new(slots: usize) -> Self {
-        let state = State { table: Table::new(slots), tickets: HashMap::new() };
+        let state = SlotState { table: Table::new(slots), tickets: HashMap::new() };
         Self { state: Arc::new(Mutex::new(state)), waiting: FairLimit::new(WAITING, Duration::MAX) }
     }
 

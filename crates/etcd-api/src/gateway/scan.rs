@@ -15,14 +15,14 @@ pub(super) struct Mistake(pub(super) String);
 /// Scans one value.
 #[derive(Debug, Default)]
 pub(super) struct Scanner {
-    state: State,
+    state: ScanState,
     /// The open containers. `true` means an object, and `false` an array.
     open: Vec<bool>,
     began: bool,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum State {
+enum ScanState {
     #[default]
     Value,
     /// After `[`.
@@ -61,7 +61,7 @@ enum State {
 
 /// The effect of a byte.
 enum Step {
-    On(State),
+    On(ScanState),
     /// The value is complete with this byte.
     Last,
     /// The value was complete before this byte.
@@ -77,7 +77,7 @@ impl Scanner {
         let mut at = 0;
         while let Some(&byte) = bytes.get(at) {
             // Most bytes are inside strings.
-            if let State::Text { .. } = self.state {
+            if let ScanState::Text { .. } = self.state {
                 let plain = bytes[at..].iter().position(|b| *b == b'"' || *b == b'\\' || *b < 0x20);
                 let Some(plain) = plain else { return Ok(None) };
                 at += plain;
@@ -100,62 +100,72 @@ impl Scanner {
     /// Returns whether the value is complete if no more data follows. This is only possible for a number.
     pub(super) fn is_complete_number(&self) -> bool {
         self.open.is_empty()
-            && matches!(self.state, State::Zero | State::Digits | State::Fraction | State::ExponentDigits)
+            && matches!(
+                self.state,
+                ScanState::Zero | ScanState::Digits | ScanState::Fraction | ScanState::ExponentDigits
+            )
     }
 
     fn step(&mut self, byte: u8) -> Result<Step, Mistake> {
         let is_space = matches!(byte, b' ' | b'\t' | b'\r' | b'\n');
         match self.state {
-            State::Value | State::ValueOrEnd | State::KeyOrEnd | State::Key | State::Colon | State::Next
+            ScanState::Value
+            | ScanState::ValueOrEnd
+            | ScanState::KeyOrEnd
+            | ScanState::Key
+            | ScanState::Colon
+            | ScanState::Next
                 if is_space =>
             {
                 Ok(Step::On(self.state))
             }
-            State::ValueOrEnd if byte == b']' => Ok(self.close()),
-            State::KeyOrEnd if byte == b'}' => Ok(self.close()),
-            State::Value | State::ValueOrEnd => self.value(byte),
-            State::KeyOrEnd | State::Key if byte == b'"' => Ok(Step::On(State::Text { is_key: true })),
-            State::KeyOrEnd | State::Key => {
+            ScanState::ValueOrEnd if byte == b']' => Ok(self.close()),
+            ScanState::KeyOrEnd if byte == b'}' => Ok(self.close()),
+            ScanState::Value | ScanState::ValueOrEnd => self.value(byte),
+            ScanState::KeyOrEnd | ScanState::Key if byte == b'"' => {
+                Ok(Step::On(ScanState::Text { is_key: true }))
+            }
+            ScanState::KeyOrEnd | ScanState::Key => {
                 Err(unexpected(byte, "looking for beginning of object key string"))
             }
-            State::Colon if byte == b':' => Ok(Step::On(State::Value)),
-            State::Colon => Err(unexpected(byte, "after object key")),
-            State::Next => self.next(byte),
-            State::Text { is_key } => match byte {
-                b'"' if is_key => Ok(Step::On(State::Colon)),
+            ScanState::Colon if byte == b':' => Ok(Step::On(ScanState::Value)),
+            ScanState::Colon => Err(unexpected(byte, "after object key")),
+            ScanState::Next => self.next(byte),
+            ScanState::Text { is_key } => match byte {
+                b'"' if is_key => Ok(Step::On(ScanState::Colon)),
                 b'"' => Ok(self.after()),
-                b'\\' => Ok(Step::On(State::Escape { is_key })),
+                b'\\' => Ok(Step::On(ScanState::Escape { is_key })),
                 0..0x20 => Err(unexpected(byte, "in string literal")),
                 _ => Ok(Step::On(self.state)),
             },
-            State::Escape { is_key } => match byte {
+            ScanState::Escape { is_key } => match byte {
                 b'b' | b'f' | b'n' | b'r' | b't' | b'\\' | b'/' | b'"' => {
-                    Ok(Step::On(State::Text { is_key }))
+                    Ok(Step::On(ScanState::Text { is_key }))
                 }
-                b'u' => Ok(Step::On(State::Hex { is_key, left: 4 })),
+                b'u' => Ok(Step::On(ScanState::Hex { is_key, left: 4 })),
                 _ => Err(unexpected(byte, "in string escape code")),
             },
-            State::Hex { is_key, left } if byte.is_ascii_hexdigit() => Ok(Step::On(if left == 1 {
-                State::Text { is_key }
+            ScanState::Hex { is_key, left } if byte.is_ascii_hexdigit() => Ok(Step::On(if left == 1 {
+                ScanState::Text { is_key }
             } else {
-                State::Hex { is_key, left: left - 1 }
+                ScanState::Hex { is_key, left: left - 1 }
             })),
-            State::Hex { .. } => Err(unexpected(byte, "in \\u hexadecimal character escape")),
-            State::Word { word, at } => self.word(word, at, byte),
+            ScanState::Hex { .. } => Err(unexpected(byte, "in \\u hexadecimal character escape")),
+            ScanState::Word { word, at } => self.word(word, at, byte),
             _ => self.number(byte),
         }
     }
 
     fn value(&mut self, byte: u8) -> Result<Step, Mistake> {
         self.began = true;
-        let word = |word| Ok(Step::On(State::Word { word, at: 1 }));
+        let word = |word| Ok(Step::On(ScanState::Word { word, at: 1 }));
         match byte {
-            b'{' => self.descend(true, State::KeyOrEnd),
-            b'[' => self.descend(false, State::ValueOrEnd),
-            b'"' => Ok(Step::On(State::Text { is_key: false })),
-            b'-' => Ok(Step::On(State::Minus)),
-            b'0' => Ok(Step::On(State::Zero)),
-            b'1'..=b'9' => Ok(Step::On(State::Digits)),
+            b'{' => self.descend(true, ScanState::KeyOrEnd),
+            b'[' => self.descend(false, ScanState::ValueOrEnd),
+            b'"' => Ok(Step::On(ScanState::Text { is_key: false })),
+            b'-' => Ok(Step::On(ScanState::Minus)),
+            b'0' => Ok(Step::On(ScanState::Zero)),
+            b'1'..=b'9' => Ok(Step::On(ScanState::Digits)),
             b't' => word("true"),
             b'f' => word("false"),
             b'n' => word("null"),
@@ -163,7 +173,7 @@ impl Scanner {
         }
     }
 
-    fn descend(&mut self, is_object: bool, state: State) -> Result<Step, Mistake> {
+    fn descend(&mut self, is_object: bool, state: ScanState) -> Result<Step, Mistake> {
         if self.open.len() >= MAX_DEPTH {
             return Err(Mistake("exceeded max depth".to_owned()));
         }
@@ -177,14 +187,14 @@ impl Scanner {
     }
 
     fn after(&self) -> Step {
-        if self.open.is_empty() { Step::Last } else { Step::On(State::Next) }
+        if self.open.is_empty() { Step::Last } else { Step::On(ScanState::Next) }
     }
 
     fn next(&mut self, byte: u8) -> Result<Step, Mistake> {
         match (self.open.last(), byte) {
-            (Some(true), b',') => Ok(Step::On(State::Key)),
+            (Some(true), b',') => Ok(Step::On(ScanState::Key)),
             (Some(true), b'}') | (Some(false), b']') => Ok(self.close()),
-            (Some(false), b',') => Ok(Step::On(State::Value)),
+            (Some(false), b',') => Ok(Step::On(ScanState::Value)),
             (Some(true), _) => Err(unexpected(byte, "after object key:value pair")),
             (Some(false), _) => Err(unexpected(byte, "after array element")),
             (None, _) => Ok(Step::Past),
@@ -199,33 +209,33 @@ impl Scanner {
                 &format!("in literal {word} (expecting '{}')", char::from(expected)),
             ));
         }
-        Ok(if at + 1 == word.len() { self.after() } else { Step::On(State::Word { word, at: at + 1 }) })
+        Ok(if at + 1 == word.len() { self.after() } else { Step::On(ScanState::Word { word, at: at + 1 }) })
     }
 
     /// Processes a byte after the beginning of a number. The first byte that cannot belong to the number ends it.
     fn number(&mut self, byte: u8) -> Result<Step, Mistake> {
         let state = match (self.state, byte) {
-            (State::Minus, b'0') => State::Zero,
-            (State::Minus, b'1'..=b'9') | (State::Digits, b'0'..=b'9') => State::Digits,
-            (State::Minus, _) => return Err(unexpected(byte, "in numeric literal")),
-            (State::Zero | State::Digits, b'.') => State::Point,
-            (State::Point | State::Fraction, b'0'..=b'9') => State::Fraction,
-            (State::Point, _) => return Err(unexpected(byte, "after decimal point in numeric literal")),
-            (State::Zero | State::Digits | State::Fraction, b'e' | b'E') => State::Exponent,
-            (State::Exponent, b'+' | b'-') => State::ExponentSign,
-            (State::Exponent | State::ExponentSign | State::ExponentDigits, b'0'..=b'9') => {
-                State::ExponentDigits
+            (ScanState::Minus, b'0') => ScanState::Zero,
+            (ScanState::Minus, b'1'..=b'9') | (ScanState::Digits, b'0'..=b'9') => ScanState::Digits,
+            (ScanState::Minus, _) => return Err(unexpected(byte, "in numeric literal")),
+            (ScanState::Zero | ScanState::Digits, b'.') => ScanState::Point,
+            (ScanState::Point | ScanState::Fraction, b'0'..=b'9') => ScanState::Fraction,
+            (ScanState::Point, _) => return Err(unexpected(byte, "after decimal point in numeric literal")),
+            (ScanState::Zero | ScanState::Digits | ScanState::Fraction, b'e' | b'E') => ScanState::Exponent,
+            (ScanState::Exponent, b'+' | b'-') => ScanState::ExponentSign,
+            (ScanState::Exponent | ScanState::ExponentSign | ScanState::ExponentDigits, b'0'..=b'9') => {
+                ScanState::ExponentDigits
             }
-            (State::Exponent | State::ExponentSign, _) => {
+            (ScanState::Exponent | ScanState::ExponentSign, _) => {
                 return Err(unexpected(byte, "in exponent of numeric literal"));
             }
             _ => {
-                self.state = State::Next;
+                self.state = ScanState::Next;
                 if self.open.is_empty() {
                     return Ok(Step::Past);
                 }
                 let is_space = matches!(byte, b' ' | b'\t' | b'\r' | b'\n');
-                return if is_space { Ok(Step::On(State::Next)) } else { self.next(byte) };
+                return if is_space { Ok(Step::On(ScanState::Next)) } else { self.next(byte) };
             }
         };
         Ok(Step::On(state))

@@ -29,7 +29,8 @@ impl Gateway {
             frame(method, first.as_deref().unwrap_or(b"{}"), Code::InvalidArgument)?.into()
         };
         let (parts, body) = self.call(body).await.into_parts();
-        let mut answers = Answers { method, body, gathered: BytesMut::new(), headers: Some(parts.headers) };
+        let mut answers =
+            JsonResponses { method, body, gathered: BytesMut::new(), headers: Some(parts.headers) };
         let first = match answers.next().await {
             Some(Err(status)) => return Ok(stream_failure(&status)),
             None => return Ok(success(axum::body::Body::empty())),
@@ -62,7 +63,7 @@ fn requests(method: &'static Method, first: Option<Bytes>, values: Values) -> ax
 }
 
 /// The responses of a gRPC call.
-struct Answers {
+struct JsonResponses {
     method: &'static Method,
     body: Body,
     /// Received bytes of the next message, and possibly of later ones.
@@ -71,7 +72,7 @@ struct Answers {
     headers: Option<HeaderMap>,
 }
 
-impl Answers {
+impl JsonResponses {
     /// Returns the next line, or `None` if the call has ended successfully.
     async fn next(&mut self) -> Option<Result<Vec<u8>, Status>> {
         loop {
@@ -126,13 +127,13 @@ mod tests {
     use http_body::Frame;
     use http_body_util::StreamBody;
 
-    use super::Answers;
+    use super::JsonResponses;
     use crate::grpc::Body;
 
-    fn answers(pieces: Vec<Frame<Bytes>>, headers: HeaderMap) -> Answers {
+    fn answers(pieces: Vec<Frame<Bytes>>, headers: HeaderMap) -> JsonResponses {
         let method = METHODS.iter().find(|method| method.path == "/etcdserverpb.Lease/LeaseKeepAlive");
         let frames = stream::iter(pieces.into_iter().map(Ok::<_, axum::Error>));
-        Answers {
+        JsonResponses {
             method: method.expect("a method of etcd"),
             body: Body::http(axum::body::Body::new(StreamBody::new(frames))),
             gathered: BytesMut::new(),

@@ -17,12 +17,12 @@ use crate::metrics::Count as _;
 pub(crate) struct HealthService {
     router: Router,
     reporter: HealthReporter,
-    state: Mutex<State>,
+    state: Mutex<HealthState>,
 }
 
 /// Reasons for the answer that the member does not serve.
 #[derive(Default)]
-struct State {
+struct HealthState {
     is_stopping: bool,
     /// Defragmentations that are running, if they count.
     defragmentations: usize,
@@ -50,7 +50,7 @@ impl HealthService {
         self.change(|state| state.defragmentations -= 1).await;
     }
 
-    async fn change(&self, change: impl FnOnce(&mut State)) {
+    async fn change(&self, change: impl FnOnce(&mut HealthState)) {
         // Held until the answer is changed, so that the last change counts.
         let mut state = self.state.lock().await;
         change(&mut state);

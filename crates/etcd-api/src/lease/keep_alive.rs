@@ -82,7 +82,11 @@ impl StreamingService<LeaseKeepAliveRequest> for KeepAlives {
         let answers = Waiting(waiting).map(move |id| answer(call.clone(), id)).buffered(UNDER_WAY);
         let call = self.call.clone();
         let ended = Box::pin(async move { call.ended().await });
-        ready(Ok(tonic::Response::new(Box::pin(Answers { answers: Box::pin(answers), ended, ongoing }))))
+        ready(Ok(tonic::Response::new(Box::pin(RenewalResponses {
+            answers: Box::pin(answers),
+            ended,
+            ongoing,
+        }))))
     }
 }
 
@@ -135,14 +139,14 @@ impl<T> Stream for Waiting<T> {
 
 /// The responses of the stream, which are counted. The stream ends after the last one, or when the server must end
 /// it.
-struct Answers<S, E> {
+struct RenewalResponses<S, E> {
     answers: S,
     /// Completes with the reason when the server must end the stream.
     ended: E,
     ongoing: Ongoing,
 }
 
-impl<S, E> Stream for Answers<S, E>
+impl<S, E> Stream for RenewalResponses<S, E>
 where
     S: Stream<Item = Answer> + Unpin,
     E: Future<Output = Error> + Unpin,

@@ -13,19 +13,19 @@ use crate::grpc::Rpc;
 #[derive(Debug)]
 pub(crate) struct Requests {
     /// The durations by call. `None` if a call is not measured.
-    by_call: Box<[Option<Kind>]>,
+    by_call: Box<[Option<RequestKind>]>,
     /// The durations of read-only transactions.
-    read_only: Kind,
+    read_only: RequestKind,
 }
 
 #[derive(Debug)]
-struct Kind {
+struct RequestKind {
     name: &'static str,
     failed: Histogram,
     succeeded: Histogram,
 }
 
-impl Kind {
+impl RequestKind {
     fn new(name: &'static str) -> Self {
         Self { name, failed: Histogram::default(), succeeded: Histogram::default() }
     }
@@ -33,8 +33,8 @@ impl Kind {
 
 impl Default for Requests {
     fn default() -> Self {
-        let by_call = Rpc::ALL.iter().map(|rpc| name(*rpc).map(Kind::new)).collect();
-        Self { by_call, read_only: Kind::new("ReadonlyTxn") }
+        let by_call = Rpc::ALL.iter().map(|rpc| name(*rpc).map(RequestKind::new)).collect();
+        Self { by_call, read_only: RequestKind::new("ReadonlyTxn") }
     }
 }
 

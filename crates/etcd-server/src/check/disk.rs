@@ -15,7 +15,7 @@ const TMPFS_MAGIC: u64 = 0x0102_1994;
 
 /// Properties of a disk. A field is `None` if it cannot be determined.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Disk {
+pub(super) struct MeasuredDisk {
     /// The free space, plus the size of the current database.
     pub(super) space: Option<u64>,
     /// Whether the file system is in memory.
@@ -25,13 +25,13 @@ pub(super) struct Disk {
 }
 
 /// Measures the disks of the database and the WAL. The files need not exist.
-pub(super) fn measure(paths: &DataDir) -> Disk {
+pub(super) fn measure(paths: &DataDir) -> MeasuredDisk {
     let database = existing(&paths.database);
     let used = paths.database.metadata().map(|file| file.len()).unwrap_or_default();
     let space =
         rustix::fs::statvfs(database).ok().map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) + used);
     let kind = rustix::fs::statfs(database).ok().and_then(|disk| u64::try_from(disk.f_type).ok());
-    Disk { space, is_memory: kind == Some(TMPFS_MAGIC), sync: sync_time(existing(&paths.wal)) }
+    MeasuredDisk { space, is_memory: kind == Some(TMPFS_MAGIC), sync: sync_time(existing(&paths.wal)) }
 }
 
 /// Returns the nearest existing directory.

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use etcd_config::{Config, Invocation};
 
-use super::disk::Disk;
+use super::disk::MeasuredDisk;
 use super::*;
 
 /// A complete configuration of a member. Tests override these lines.
@@ -124,7 +124,7 @@ fn config(arguments: &[&str]) -> Config {
 }
 
 /// Checks that exactly one warning is found for these arguments and this disk, and that it contains `expected`.
-fn check_warning(arguments: &[&str], disk: Disk, expected: &str) {
+fn check_warning(arguments: &[&str], disk: MeasuredDisk, expected: &str) {
     let warnings = warnings::find(&config(arguments), true, &disk);
     let [warning] = warnings.as_slice() else { panic!("{arguments:?}: {warnings:#?}") };
     assert!(warning.problem.contains(expected) && !warning.hint.is_empty(), "{warning:#?}");
@@ -132,7 +132,8 @@ fn check_warning(arguments: &[&str], disk: Disk, expected: &str) {
 
 #[test]
 fn frequent_mistakes_cause_warnings() {
-    let quick = Disk { space: Some(50 << 30), is_memory: false, sync: Some(Duration::from_millis(2)) };
+    let quick =
+        MeasuredDisk { space: Some(50 << 30), is_memory: false, sync: Some(Duration::from_millis(2)) };
     assert_eq!(warnings::find(&config(&[]), true, &quick), []);
     let three = "--initial-cluster=a=http://a:1,b=http://b:1,c=http://c:1";
     let listen = "--listen-client-urls=https://0.0.0.0:2379";
@@ -164,17 +165,17 @@ fn frequent_mistakes_cause_warnings() {
         quick,
         "4 members tolerate only as many failures as 3",
     );
-    check_warning(&[], Disk { is_memory: true, ..quick }, "is in memory");
+    check_warning(&[], MeasuredDisk { is_memory: true, ..quick }, "is in memory");
     check_warning(
         &[],
-        Disk { space: Some(1 << 30), ..quick },
+        MeasuredDisk { space: Some(1 << 30), ..quick },
         "has space for 1024 MiB, and the database may grow to 2048 MiB",
     );
     check_warning(
         &[],
-        Disk { sync: Some(Duration::from_millis(25)), ..quick },
+        MeasuredDisk { sync: Some(Duration::from_millis(25)), ..quick },
         "one sync in ten took more than 25 ms",
     );
     // If the user has no permission for the directory, the other checks still run.
-    assert_eq!(warnings::find(&config(&[]), true, &Disk::default()), []);
+    assert_eq!(warnings::find(&config(&[]), true, &MeasuredDisk::default()), []);
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use etcd_config::{ClusterState, Config};
 use etcd_membership::{Url, Urls, UrlsMap};
 
-use crate::check::disk::Disk;
+use crate::check::disk::MeasuredDisk;
 use crate::space::quota::Quota;
 
 /// The maximum duration of a sync that etcd's documentation recommends.
@@ -20,7 +20,7 @@ pub(super) struct Warning {
 }
 
 /// Returns all warnings. Some are only relevant at the first start.
-pub(super) fn find(config: &Config, is_first_start: bool, disk: &Disk) -> Vec<Warning> {
+pub(super) fn find(config: &Config, is_first_start: bool, disk: &MeasuredDisk) -> Vec<Warning> {
     let mut warnings = Vec::new();
     let mut add = |problem: String, hint: &str| warnings.push(Warning { problem, hint: hint.to_owned() });
     for (listen, advertised, flag, sources) in [
@@ -68,7 +68,7 @@ pub(super) fn find(config: &Config, is_first_start: bool, disk: &Disk) -> Vec<Wa
     warnings
 }
 
-fn disks(config: &Config, disk: &Disk, add: &mut impl FnMut(String, &str)) {
+fn disks(config: &Config, disk: &MeasuredDisk, add: &mut impl FnMut(String, &str)) {
     let directory = config.data_dir.display();
     if disk.is_memory {
         add(

@@ -45,7 +45,7 @@ struct Open {
 #[derive(Debug)]
 pub(crate) enum WatchUpdate {
     /// Events or the progress.
-    News(WatchResponse),
+    Response(WatchResponse),
     /// The watcher has ended for this reason.
     Canceled(WatchResponse, String),
     /// The watcher has ended without a reason.
@@ -142,7 +142,7 @@ impl Watches {
         let id = answer.watch_id;
         if id == -1 && !answer.created {
             self.waiting
-                .extend(self.watchers.iter().map(|w| (w.watch_id, WatchUpdate::News(answer.clone()))));
+                .extend(self.watchers.iter().map(|w| (w.watch_id, WatchUpdate::Response(answer.clone()))));
             return;
         }
         // A rejected watcher gets no id. Responses have the order of the requests, so it belongs to the first
@@ -168,7 +168,7 @@ impl Watches {
             watcher.start_revision = last.unwrap_or(revision) + 1;
         }
         if !answer.created {
-            self.waiting.push_back((id, WatchUpdate::News(answer)));
+            self.waiting.push_back((id, WatchUpdate::Response(answer)));
         }
     }
 

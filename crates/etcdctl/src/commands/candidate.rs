@@ -152,7 +152,7 @@ async fn until_deleted(client: &Client, key: Bytes, seen: i64) -> Result<(), Cal
 /// Returns the response of a watcher, or an error if the watcher has ended.
 pub(super) fn news(update: WatchUpdate) -> Result<WatchResponse, CallError> {
     match update {
-        WatchUpdate::News(answer) => Ok(answer),
+        WatchUpdate::Response(answer) => Ok(answer),
         WatchUpdate::Canceled(_, reason) => Err(CallError::Local(reason)),
         WatchUpdate::Closed => Err(CallError::Local("lost watcher waiting for delete".to_owned())),
     }

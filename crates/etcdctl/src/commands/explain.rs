@@ -46,7 +46,7 @@ pub(super) struct Finding {
     pub(super) subject: String,
     pub(super) problem: String,
     /// How to fix the problem: a command or an instruction.
-    pub(super) mend: String,
+    pub(super) fix: String,
 }
 
 pub(super) async fn run(context: &Context, _arguments: Arguments) -> Result<(), Failure> {
@@ -80,12 +80,12 @@ impl Finding {
             ("severity", Json::text(self.severity.name())),
             ("subject", Json::text(&self.subject)),
             ("problem", Json::text(&self.problem)),
-            ("mend", Json::text(&self.mend)),
+            ("fix", Json::text(&self.fix)),
         ])
     }
 
     fn words(&self) -> String {
-        format!("{}: {} {}\n    {}\n", self.severity.name(), self.subject, self.problem, self.mend)
+        format!("{}: {} {}\n    {}\n", self.severity.name(), self.subject, self.problem, self.fix)
     }
 }
 

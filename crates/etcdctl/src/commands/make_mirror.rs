@@ -180,7 +180,7 @@ impl Mirror {
             tokio::select! {
                 _ = report.tick() => screen::print_line(self.copied)?,
                 (_, update) = watches.next() => match update {
-                    WatchUpdate::News(answer) => self.copy(&answer.events).await?,
+                    WatchUpdate::Response(answer) => self.copy(&answer.events).await?,
                     WatchUpdate::Canceled(_, reason) => return Err(Failure::new(Code::Error, reason)),
                     WatchUpdate::Closed => return Err(Failure::new(Code::Error, "the server has ended the watch")),
                 }

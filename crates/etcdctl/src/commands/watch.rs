@@ -140,7 +140,7 @@ async fn show(context: &Context, update: WatchUpdate, command: &[OsString]) -> R
             context.show(&Reply::Watch(answer))?;
             Ok(true)
         }
-        WatchUpdate::News(answer) => {
+        WatchUpdate::Response(answer) => {
             let revision = revision(&answer);
             if answer.events.is_empty() {
                 screen::print_line(format_args!("progress notify: {revision}"))?;

@@ -79,7 +79,7 @@ async fn next(watches: &mut Watches) -> Batch {
 impl Batch {
     fn add(&mut self, update: WatchUpdate) {
         match update {
-            WatchUpdate::News(WatchResponse { events, .. }) => {
+            WatchUpdate::Response(WatchResponse { events, .. }) => {
                 events.iter().for_each(|event| self.push(event))
             }
             WatchUpdate::Canceled(_, reason) => self.ended = Some(reason),
@@ -121,7 +121,7 @@ mod tests {
     fn a_batch_keeps_the_last_changes_and_the_beginning_of_values() {
         let mut batch = Batch::default();
         let events = (1..=150).map(put).collect();
-        batch.add(WatchUpdate::News(WatchResponse { events, ..WatchResponse::default() }));
+        batch.add(WatchUpdate::Response(WatchResponse { events, ..WatchResponse::default() }));
         assert_eq!((batch.changes.len(), batch.skipped), (MAX_CHANGES, 50));
         let last = batch.changes.back().unwrap();
         assert_eq!((last.revision, last.size), (150, 1000));

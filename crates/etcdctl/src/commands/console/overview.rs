@@ -33,7 +33,7 @@ struct Problem {
     severity: &'static str,
     subject: String,
     problem: String,
-    mend: String,
+    fix: String,
 }
 
 /// A member. If the member list is not known: an endpoint.
@@ -187,11 +187,11 @@ fn state(status: &StatusResponse) -> State {
 fn problems(facts: &Facts) -> Vec<Problem> {
     let mut findings = find_problems(facts);
     findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
-    let problem = |Finding { severity, subject, problem, mend }| Problem {
+    let problem = |Finding { severity, subject, problem, fix }| Problem {
         severity: Severity::name(severity),
         subject,
         problem,
-        mend,
+        fix,
     };
     findings.into_iter().map(problem).collect()
 }

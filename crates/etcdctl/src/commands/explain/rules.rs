@@ -63,9 +63,9 @@ fn finding(
     severity: Severity,
     subject: impl Into<String>,
     problem: String,
-    mend: impl Into<String>,
+    fix: impl Into<String>,
 ) -> Finding {
-    Finding { severity, subject: subject.into(), problem, mend: mend.into() }
+    Finding { severity, subject: subject.into(), problem, fix: fix.into() }
 }
 
 fn quorum(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -79,9 +79,9 @@ fn quorum(facts: &Facts, findings: &mut Vec<Finding>) {
             facts.answering()
         ),
     };
-    let mend = "start the members that do not respond; if most of them are lost permanently, restore a \
+    let fix = "start the members that do not respond; if most of them are lost permanently, restore a \
                 snapshot or start one of the others with --force-new-cluster";
-    findings.push(finding(Critical, "the cluster", problem, mend));
+    findings.push(finding(Critical, "the cluster", problem, fix));
 }
 
 fn clusters(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -90,9 +90,9 @@ fn clusters(facts: &Facts, findings: &mut Vec<Finding>) {
         let list: Vec<String> =
             clusters.iter().map(|(id, endpoints)| format!("{id:x} ({})", endpoints.join(", "))).collect();
         let problem = format!("belong to different clusters: {}", list.join(", "));
-        let mend = "use --endpoints of only one cluster; a member that has started its own cluster by \
+        let fix = "use --endpoints of only one cluster; a member that has started its own cluster by \
                     mistake needs an empty data directory and --initial-cluster-state=existing";
-        findings.push(finding(Critical, "the endpoints", problem, mend));
+        findings.push(finding(Critical, "the endpoints", problem, fix));
     }
 }
 
@@ -127,11 +127,11 @@ fn unreachable(facts: &Facts, findings: &mut Vec<Finding>) {
 fn never_started(facts: &Facts, findings: &mut Vec<Finding>) {
     for member in facts.members.iter().filter(|member| member.name.is_empty()) {
         let problem = format!("was added as {} and has never started", member.peer_ur_ls.join(","));
-        let mend = format!(
+        let fix = format!(
             "start it with --initial-cluster-state=existing, or remove it: etcdctl member remove {:x}",
             member.id
         );
-        findings.push(finding(Warning, format!("member {:x}", member.id), problem, mend));
+        findings.push(finding(Warning, format!("member {:x}", member.id), problem, fix));
     }
 }
 
@@ -139,7 +139,7 @@ fn alarms(facts: &Facts, findings: &mut Vec<Finding>) {
     let revision =
         facts.answers().filter_map(|(_, status)| Some(status.header?.revision)).max().unwrap_or_default();
     for alarm in &facts.alarms {
-        let (problem, mend) = match AlarmType::try_from(alarm.alarm) {
+        let (problem, fix) = match AlarmType::try_from(alarm.alarm) {
             Ok(AlarmType::Nospace) => (
                 "is full: the cluster accepts no writes",
                 format!("etcdctl compaction {revision} && etcdctl defrag --cluster && etcdctl alarm disarm"),
@@ -153,7 +153,7 @@ fn alarms(facts: &Facts, findings: &mut Vec<Finding>) {
             ),
             _ => ("has an alarm that this client does not know", "etcdctl alarm list".to_owned()),
         };
-        findings.push(finding(Critical, facts.name(alarm.member_id), problem.to_owned(), mend));
+        findings.push(finding(Critical, facts.name(alarm.member_id), problem.to_owned(), fix));
     }
 }
 
@@ -169,9 +169,9 @@ fn data(facts: &Facts, findings: &mut Vec<Finding>) {
     for same in hashes.values().filter(|same| same.iter().any(|(hash, _)| *hash != same[0].0)) {
         let list: Vec<String> = same.iter().map(|(hash, name)| format!("{name} {hash}")).collect();
         let problem = format!("have different data at the same revision: {}", list.join(", "));
-        let mend = "etcdctl endpoint hashkv --cluster shows which member is different: remove it, and add it \
+        let fix = "etcdctl endpoint hashkv --cluster shows which member is different: remove it, and add it \
                     again with an empty data directory";
-        findings.push(finding(Critical, "the members", problem, mend));
+        findings.push(finding(Critical, "the members", problem, fix));
     }
 }
 
@@ -188,8 +188,8 @@ fn versions(facts: &Facts, findings: &mut Vec<Finding>) {
     // Members of Go's etcd may differ by one minor version. This server works with 3.5 and later.
     let severity = if old >= ClusterVersion::OLDEST { Warning } else { Critical };
     let problem = format!("run different versions: {} {}, {} {}", oldest.1, oldest.0, newest.1, newest.0);
-    let mend = "finish the upgrade or the migration, one member after the other";
-    findings.push(finding(severity, "the members", problem, mend));
+    let fix = "finish the upgrade or the migration, one member after the other";
+    findings.push(finding(severity, "the members", problem, fix));
 }
 
 fn lag(facts: &Facts, findings: &mut Vec<Finding>) {
@@ -198,11 +198,11 @@ fn lag(facts: &Facts, findings: &mut Vec<Finding>) {
         let behind = newest.saturating_sub(status.raft_applied_index);
         if behind > LAG {
             let problem = format!("is {behind} entries behind");
-            let mend = format!(
+            let fix = format!(
                 "check its disk and its network; etcdctl endpoint status --endpoints={} shows whether it catches up",
                 asked.endpoint
             );
-            findings.push(finding(Warning, facts.name(member_id(status)), problem, mend));
+            findings.push(finding(Warning, facts.name(member_id(status)), problem, fix));
         }
     }
 }
@@ -217,7 +217,7 @@ fn quota(facts: &Facts, findings: &mut Vec<Finding>) {
         let problem = format!("has used {percent}% of its {quota}; at 100% the cluster accepts no writes");
         let revision = status.header.map_or(0, |header| header.revision);
         let is_mostly_free = status.db_size_in_use * 2 < status.db_size;
-        let mend = if is_mostly_free {
+        let fix = if is_mostly_free {
             format!("etcdctl defrag --endpoints={}", asked.endpoint)
         } else {
             format!(
@@ -225,7 +225,7 @@ fn quota(facts: &Facts, findings: &mut Vec<Finding>) {
                  the members with a higher --quota-backend-bytes"
             )
         };
-        findings.push(finding(Warning, facts.name(member_id(status)), problem, mend));
+        findings.push(finding(Warning, facts.name(member_id(status)), problem, fix));
     }
 }
 
@@ -238,8 +238,8 @@ fn certificates(facts: &Facts, findings: &mut Vec<Finding>) {
             0 => (Critical, "has a certificate that expires today".to_owned()),
             days => (Warning, format!("has a certificate that expires in {days} days")),
         };
-        let mend = "replace the file of --cert-file; the member reloads it";
-        findings.push(finding(severity, &asked.endpoint, problem, mend));
+        let fix = "replace the file of --cert-file; the member reloads it";
+        findings.push(finding(severity, &asked.endpoint, problem, fix));
     }
 }
 
@@ -250,15 +250,15 @@ fn disks(facts: &Facts, findings: &mut Vec<Finding>) {
         for (what, speed, limit) in [("the log", log, SLOW_SYNC), ("the database", database, SLOW_COMMIT)] {
             if speed.median > limit {
                 let problem = format!("has a slow disk: most writes to {what} take more than {limit}s");
-                let mend = "use a separate SSD for its data directory; a slow disk causes elections";
-                findings.push(finding(Warning, name(), problem, mend));
+                let fix = "use a separate SSD for its data directory; a slow disk causes elections";
+                findings.push(finding(Warning, name(), problem, fix));
             }
         }
         if log.median <= SLOW_SYNC && log.slowest > SLOW_AT_TIMES {
             let problem =
                 format!("was sometimes slow: 1% of its writes to the log took more than {SLOW_AT_TIMES}s");
-            let mend = "check which other programs use its disk and its processors";
-            findings.push(finding(Warning, name(), problem, mend));
+            let fix = "check which other programs use its disk and its processors";
+            findings.push(finding(Warning, name(), problem, fix));
         }
     }
 }

@@ -62,7 +62,7 @@ fn check(change: impl FnOnce(&mut Facts), severity: Severity, words: &str) {
     let [finding] = findings.as_slice() else { panic!("{words}: {findings:#?}") };
     let text = format!("{} {}", finding.subject, finding.problem);
     assert!(finding.severity == severity && text.contains(words), "{words}: {finding:#?}");
-    assert!(!finding.mend.is_empty());
+    assert!(!finding.fix.is_empty());
 }
 
 #[test]
@@ -149,9 +149,9 @@ fn a_problem_is_printed() {
         severity: Severity::Warning,
         subject: "infra1".into(),
         problem: "is slow".into(),
-        mend: "wait".into(),
+        fix: "wait".into(),
     };
     assert_eq!(finding.words(), "warning: infra1 is slow\n    wait\n");
-    let json = r#"{"severity":"warning","subject":"infra1","problem":"is slow","mend":"wait"}"#;
+    let json = r#"{"severity":"warning","subject":"infra1","problem":"is slow","fix":"wait"}"#;
     assert_eq!(finding.json().to_string(), json);
 }

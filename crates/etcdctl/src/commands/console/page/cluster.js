@@ -175,7 +175,7 @@ const figure = (name, value) => el('div', {}, el('dt', {}, name), el('dd', {}, v
 
 /** Groups members with the same problem. */
 function merge(problems) {
-  const groups = Map.groupBy(problems, ({ problem: text, mend }) => `${text}\n${mend}`);
+  const groups = Map.groupBy(problems, ({ problem: text, fix }) => `${text}\n${fix}`);
   return [...groups.values()].map((group) => {
     const names = group.map(({ subject }) => subject);
     const last = names.pop();
@@ -183,8 +183,8 @@ function merge(problems) {
   });
 }
 
-function problem({ severity, subject, problem: text, mend }) {
+function problem({ severity, subject, problem: text, fix }) {
   return el('li', { className: severity },
     el('p', {}, el('strong', {}, subject), ` ${text}`),
-    el('p', { className: mend.startsWith('etcdctl') ? 'mend command' : 'mend' }, mend));
+    el('p', { className: fix.startsWith('etcdctl') ? 'fix command' : 'fix' }, fix));
 }
