@@ -33,6 +33,7 @@ mod space;
 mod v2;
 mod versions;
 
+mod causes;
 pub mod check;
 mod listeners;
 pub mod logging;

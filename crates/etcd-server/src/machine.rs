@@ -18,6 +18,7 @@ use tokio::sync::{Notify, watch};
 use tracing::{error, info, warn};
 
 use crate::auth::Authenticator;
+use crate::causes::with_causes;
 use crate::disk::data_dir::DataDir;
 use crate::machine::slow_apply::SlowApply;
 use crate::peers::node::Mismatch;
@@ -207,13 +208,6 @@ impl ApplyObserver {
     }
 }
 
-/// Returns an error with all its causes in one line.
 fn stop(error: &dyn std::error::Error) -> Stop {
-    let mut reason = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        reason += &format!(": {cause}");
-        source = cause.source();
-    }
-    Stop::new(reason)
+    Stop::new(with_causes(error))
 }

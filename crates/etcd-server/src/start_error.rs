@@ -5,6 +5,7 @@ use etcd_membership::MemberId;
 use etcd_transport::UrlError;
 
 use crate::auth::TokenError;
+use crate::causes::with_causes;
 use crate::disk::data_dir::DataDirError;
 use crate::disk::log::LogOpenError;
 use crate::listeners::ListenError;
@@ -93,12 +94,7 @@ impl StartError {
         match self {
             Self::Bootstrap(error) => bootstrap_lines(error),
             other => {
-                let mut line = format!("etcd: {other}");
-                let mut source = std::error::Error::source(other);
-                while let Some(cause) = source {
-                    line += &format!(": {cause}");
-                    source = cause.source();
-                }
+                let line = format!("etcd: {}", with_causes(other));
                 std::iter::once(line).chain(other.hint().map(|hint| format!("hint: {hint}"))).collect()
             }
         }

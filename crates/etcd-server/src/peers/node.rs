@@ -14,9 +14,9 @@ use prometheus_client::registry::Registry;
 use tokio::sync::watch;
 use tracing::warn;
 
+use crate::causes::with_causes;
 use crate::disk::data_dir::DataDir;
 use crate::membership::foreign_peers::ForeignPeers;
-use crate::replica::maintenance::chain;
 use crate::replica::storage_version;
 use crate::versions::MemberVersion;
 
@@ -145,7 +145,7 @@ impl Node for PeerNode {
         let metadata = snapshot.metadata.unwrap_or_default();
         let begun = Instant::now();
         let received = etcd_snapshot::receive(&self.data_dir.incoming(metadata.index), &metadata, database)
-            .map_err(|error| io::Error::other(chain(&error)))?;
+            .map_err(|error| io::Error::other(with_causes(&error)))?;
         self.received.total.observe(begun.elapsed());
         self.received.sync.observe(received.sync);
         Ok(received.bytes)

@@ -15,6 +15,7 @@ use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType};
 use etcd_storage::{Bucket, DefragmentError, Defragmented, Size, Storage};
 use tracing::{info, warn};
 
+use crate::causes::with_causes;
 use crate::replica::ServerReplica;
 use crate::replica::backup::Backup;
 use crate::replica::errors::unexpected;
@@ -123,7 +124,7 @@ impl Maintenance for ServerReplica {
                 Ok(())
             }
             Err(error) => {
-                warn!(error = chain(&error), "failed to defragment");
+                warn!(error = with_causes(&error), "failed to defragment");
                 Err(internal(error))
             }
         }
@@ -184,16 +185,5 @@ fn is_own(bucket: Bucket, key: &[u8]) -> bool {
 }
 
 fn internal(error: impl std::error::Error) -> Error {
-    Error::Unknown(format!("etcdserver: {}", chain(&error)).into())
-}
-
-/// Returns an error with all its causes.
-pub(crate) fn chain(error: &dyn std::error::Error) -> String {
-    let mut text = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        text += &format!(": {cause}");
-        source = cause.source();
-    }
-    text
+    Error::Unknown(format!("etcdserver: {}", with_causes(&error)).into())
 }
