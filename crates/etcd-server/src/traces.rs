@@ -59,33 +59,27 @@ impl Traces {
     /// [`TracesError`] if the address is not valid.
     /// # Source
     /// etcd `server/embed/config_tracing.go`.
+    #[deny(unused_variables)]
     pub(crate) fn start(flags: &Tracing) -> Result<Option<Self>, TracesError> {
-        if !flags.enable {
+        let Tracing { enable, address, service_name, instance_id, sampling_rate } = flags;
+        if !enable {
             return Ok(None);
         }
-        let address = flags.address.as_str();
         let exporter = SpanExporter::builder()
             .with_tonic()
             .with_endpoint(format!("http://{address}"))
             .build()
             .map_err(|source| TracesError::Address { address: address.to_owned(), source })?;
-        let mut resource = Resource::builder_empty().with_service_name(flags.service_name.clone());
-        if !flags.instance_id.is_empty() {
-            resource =
-                resource.with_attribute(KeyValue::new("service.instance.id", flags.instance_id.clone()));
+        let mut resource = Resource::builder_empty().with_service_name(service_name.clone());
+        if !instance_id.is_empty() {
+            resource = resource.with_attribute(KeyValue::new("service.instance.id", instance_id.clone()));
         }
         let provider = SdkTracerProvider::builder()
             .with_batch_exporter(exporter)
             .with_resource(resource.build())
-            .with_sampler(Sampler::ParentBased(Box::new(root_sampler(flags.sampling_rate))))
+            .with_sampler(Sampler::ParentBased(Box::new(root_sampler(*sampling_rate))))
             .build();
-        info!(
-            address,
-            service_name = flags.service_name,
-            instance_id = flags.instance_id,
-            sampling_rate = flags.sampling_rate,
-            "distributed tracing setup enabled"
-        );
+        info!(address, service_name, instance_id, sampling_rate, "distributed tracing setup enabled");
         Ok(Some(Self(provider)))
     }
 
