@@ -17,7 +17,7 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (0, "etcd-failpoints", &[]),
     (1, "etcd-config", &["etcd-membership"]),
     (1, "etcd-http", &["etcd-tls"]),
-    (1, "etcd-discovery", &["etcd-proto", "etcd-membership", "etcd-tls"]),
+    (1, "etcd-discovery", &["etcd-proto", "etcd-membership"]),
     (1, "etcd-dns", &["etcd-membership"]),
     (1, "etcd-storage", &["etcd-metrics"]),
     (1, "etcd-wal", &["etcd-proto"]),
@@ -44,7 +44,12 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (4, "etcd-api", &["etcd-proto", "etcd-membership", "etcd-metrics", "etcd-http", "etcd-watch"]),
     (5, "etcd-v2api", &["etcd-proto", "etcd-membership", "etcd-metrics", "etcd-v2store", "etcd-api"]),
     (6, "etcd-server", ANY_BELOW),
-    (7, "etcd-discovery-service", ANY_BELOW),
+    (6, "etcdutl", ANY_BELOW),
+    (
+        7,
+        "etcd-discovery-service",
+        &["etcd-metrics", "etcd-tls", "etcd-http", "etcd-config", "etcd-api", "etcd-server"],
+    ),
 ];
 
 /// Every crate of a higher layer may import this one: without a feature, it is empty.
@@ -56,7 +61,6 @@ const ANY_BELOW: &[&str] = &["*"];
 /// Programs without a layer. Clients import the wire contracts, but no part of the server.
 const CLIENTS: &[(&str, &[&str])] = &[
     ("etcdctl", &["etcd-cli", "etcd-proto", "etcd-membership", "etcd-tls", "etcd-dns"]),
-    ("etcdutl", ANY_BELOW),
     ("xtask", &["etcd-testkit"]),
     ("xtask-cluster", &["etcd-testkit", "xtask"]),
     ("xtask-codegen", &[]),
@@ -155,6 +159,7 @@ mod tests {
             ("etcd-mvcc", "etcd-wal"),
             ("etcd-proto", "etcd-membership"),
             ("xtask", "etcd-server"),
+            ("etcdutl", "etcd-server"),
         ] {
             let problems = check(&[package(name, &[import], true)]);
             assert_eq!(problems.len(), 1, "{name} -> {import}");
