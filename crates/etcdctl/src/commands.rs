@@ -27,6 +27,7 @@ pub(crate) mod user;
 pub(crate) mod watch;
 
 mod candidate;
+mod etcdutl;
 mod signals;
 
 use std::ffi::OsStr;

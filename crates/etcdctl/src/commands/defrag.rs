@@ -7,6 +7,7 @@ use etcd_cli::{Code, Failure, go, screen};
 use etcd_proto::etcdserverpb::DefragmentRequest;
 
 use super::endpoint::endpoints;
+use super::etcdutl;
 use crate::client::calls;
 use crate::context::Context;
 use crate::failure::with_code;
@@ -20,11 +21,17 @@ pub(crate) struct Arguments {
     /// All members of the cluster instead of those in --endpoints
     #[arg(long)]
     cluster: bool,
+    /// Run `etcdutl defrag` for the data directory of a stopped member
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<String>,
     #[arg(hide = true)]
     _words: Vec<String>,
 }
 
 pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
+    if let Some(directory) = arguments.data_dir {
+        return Err(etcdutl::run(&["defrag", "--data-dir"], [directory]));
+    }
     let client = context.client_without_login().await?;
     let mut is_complete = true;
     for endpoint in endpoints(context, &client, arguments.cluster).await? {

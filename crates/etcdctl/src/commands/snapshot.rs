@@ -8,7 +8,7 @@ use etcd_proto::etcdserverpb::{SnapshotRequest, SnapshotResponse};
 use tokio::fs::{self, File, OpenOptions};
 use tokio::io::AsyncWriteExt as _;
 
-use super::one;
+use super::{etcdutl, one};
 use crate::client::Client;
 use crate::context::Context;
 use crate::failure::with_code;
@@ -34,11 +34,26 @@ enum Command {
         #[arg(hide = true)]
         words: Vec<String>,
     },
+    /// Run `etcdutl snapshot status`
+    #[command(hide = true)]
+    Status { words: Vec<String> },
+    /// Run `etcdutl snapshot restore`
+    #[command(hide = true)]
+    Restore(etcdutl::Restore),
 }
 
 pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
-    let Command::Save { words } = arguments.command;
-    let path = one(&words, "snapshot save expects one argument <filename>")?;
+    match arguments.command {
+        Command::Save { words } => save(context, &words).await,
+        Command::Status { words } => {
+            Err(etcdutl::run(&["snapshot", "status", "--write-out", &context.global.write_out], words))
+        }
+        Command::Restore(restore) => Err(etcdutl::run(&["snapshot", "restore"], restore.into_arguments())),
+    }
+}
+
+async fn save(context: &Context, words: &[String]) -> Result<(), Failure> {
+    let path = one(words, "snapshot save expects one argument <filename>")?;
     let failed = |reason: String| Failure::new(Code::Interrupted, reason);
     let client = context.client_without_login().await?;
     let endpoints: Vec<String> = client.endpoints().map(ToString::to_string).collect();

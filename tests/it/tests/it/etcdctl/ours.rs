@@ -114,3 +114,23 @@ fn commands_that_came_after_3_4() {
         );
     }
 }
+
+#[test]
+fn old_scripts_can_check_and_restore_backups() {
+    let lone = Lone::new();
+    let _server = lone.start();
+    let ctl = Ctl::ours(&[lone.spec.client_url()]);
+    assert_eq!(ctl.ok(&["put", "k", "v"]), "OK\n");
+    let (file, restored) = (lone.scratch.join("backup.db"), Lone::new());
+    let (file, directory) = (file.to_str().unwrap(), restored.spec.data_dir.to_str().unwrap());
+    let _said = ctl.ok(&["snapshot", "save", file]);
+    assert_eq!(ctl.json(&["snapshot", "status", file])["revision"], 2);
+    let restore =
+        ["snapshot", "restore", file, "--data-dir", directory, "--bump-revision=100", "--mark-compacted"];
+    let _said = ctl.ok(&restore);
+    assert_eq!(ctl.run(&restore).code, Some(1), "the directory is not empty");
+    let _said = ctl.ok(&["defrag", "--data-dir", directory]);
+    let _server = restored.start();
+    let read = Ctl::ours(&[restored.spec.client_url()]).json(&["get", "k"]);
+    assert!(read["count"] == 1 && read["header"]["revision"] == 102, "{read}");
+}
