@@ -29,6 +29,7 @@ pub(crate) mod watch;
 mod candidate;
 mod etcdutl;
 mod signals;
+mod waiting;
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;

@@ -5,6 +5,7 @@ use etcd_cli::{Code, Failure, go, screen};
 use etcd_proto::etcdserverpb::CompactionRequest;
 
 use super::one;
+use super::waiting::with_seconds;
 use crate::client::calls;
 use crate::context::Context;
 
@@ -23,6 +24,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
     let revision = one(&arguments.words, "compaction command needs 1 argument")?;
     let revision = go::parse_int(revision, 10).map_err(|reason| Failure::new(Code::Error, reason))?;
     let request = CompactionRequest { revision, physical: arguments.physical };
-    context.call(&calls::COMPACT, request).await?;
+    let client = context.client().await?;
+    with_seconds("compacting", client.call(&calls::COMPACT, request)).await?;
     screen::print_line(format_args!("compacted revision {revision}"))
 }

@@ -8,6 +8,7 @@ use etcd_proto::etcdserverpb::DefragmentRequest;
 
 use super::endpoint::endpoints;
 use super::etcdutl;
+use super::waiting::with_seconds;
 use crate::client::calls;
 use crate::context::Context;
 use crate::failure::with_code;
@@ -38,7 +39,8 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         let client = client.only(&endpoint);
         client.login().await.map_err(with_code(Code::BadConnection))?;
         let begun = Instant::now();
-        let outcome = client.call(&calls::DEFRAGMENT, DefragmentRequest {}).await;
+        let call = client.call(&calls::DEFRAGMENT, DefragmentRequest {});
+        let outcome = with_seconds(&format!("defragmenting {endpoint}"), call).await;
         let took = go::duration(begun.elapsed());
         match outcome {
             Ok(_) => screen::print_line(format_args!(
