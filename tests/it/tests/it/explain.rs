@@ -1,7 +1,7 @@
 //! `etcdctl explain` on clusters with real problems.
 
-use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, is_go_3_4, runtime, start};
-use etcd_testkit::{Leaf, Security, wait_until};
+use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, is_go_3_4, peer_etcd, runtime, start};
+use etcd_testkit::{Cluster, Leaf, Security, wait_until};
 use serde_json::Value;
 
 use crate::load::put_many;
@@ -139,4 +139,27 @@ fn addresses_certificates_and_quotas_are_checked() {
     let (first, second) = (Lone::new(), Lone::new());
     let _servers = [first.start(), second.start()];
     expect(&Ctl::ours(&[first.spec.client_url(), second.spec.client_url()]), 2, "different clusters");
+}
+
+#[test]
+fn missing_permissions_are_named() {
+    let lone = Lone::new();
+    let _server = lone.start();
+    let ctl = Ctl::ours(&[lone.spec.client_url()]);
+    for line in ["user add root:secret", "user grant-role root root", "user add other:secret", "auth enable"]
+    {
+        let _said = ctl.ok(&line.split(' ').collect::<Vec<_>>());
+    }
+    expect(&ctl, 1, "some checks need the role root");
+    expect(&ctl.with_options(&["--user=other:secret".into()]), 1, "some checks need the role root");
+    assert_eq!(explain(&ctl, &["--user=root:secret"]).1, <[String; 0]>::default());
+}
+
+#[test]
+fn the_quota_of_go_etcd_is_checked() {
+    let Some(go) = peer_etcd() else { return };
+    let cluster = start(Cluster::builder(go).members(1).argument("--quota-backend-bytes=1000000"));
+    let ctl = ctl(&cluster);
+    assert_eq!(ctl.run_with_input(&["put", "large"], &"v".repeat(850_000)).stdout, "OK\n");
+    expect(&ctl, 1, "% of its 1.0 MB");
 }

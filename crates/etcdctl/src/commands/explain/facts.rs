@@ -12,6 +12,7 @@ use futures_util::future::join_all;
 
 use super::disk::Disk;
 use crate::client::{CallError, Client, Endpoint, calls};
+use crate::metrics;
 
 /// The time for which the expiry time of a certificate is cached.
 const CERTIFICATE_AGE: Duration = Duration::from_secs(600);
@@ -35,6 +36,8 @@ pub(crate) struct Asked {
     pub(super) advertised_by: Option<u64>,
     /// The status, or the reason why there is none.
     pub(crate) status: Result<StatusResponse, String>,
+    /// Whether the user has no permission for the status or for the hash.
+    pub(super) is_refused: bool,
     pub(super) hash: Option<HashKvResponse>,
     pub(super) disk: Disk,
     /// The duration of a read that needs a quorum, or `None` if it failed.
@@ -185,7 +188,8 @@ async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (A
     let asked = Asked {
         endpoint: endpoint.to_owned(),
         advertised_by,
-        status: status.map_err(reason),
+        is_refused: status.as_ref().is_err_and(is_refused),
+        status: status.map(|status| with_quota(status, metrics.as_deref().ok())).map_err(reason),
         hash: None,
         disk: metrics.as_deref().map(Disk::of).unwrap_or_default(),
         read,
@@ -196,16 +200,30 @@ async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (A
     (asked, known)
 }
 
+/// Adds the quota from the page of metrics. The status contains it only since etcd 3.6.
+fn with_quota(mut status: StatusResponse, page: Option<&str>) -> StatusResponse {
+    if status.db_size_quota == 0
+        && let Some(quota) = page.and_then(|page| metrics::sum(page, "etcd_server_quota_backend_bytes"))
+    {
+        status.db_size_quota = quota as i64;
+    }
+    status
+}
+
 /// Gets a hash of the data from all endpoints, at the latest revision that all of them have.
 async fn compare_data(client: &Client, endpoints: &mut [Asked]) {
     let revisions = endpoints.iter().filter_map(|asked| Some(asked.status.as_ref().ok()?.header?.revision));
     let Some(revision) = revisions.min() else { return };
     let hashes = endpoints.iter().map(|asked| {
         let client = asked.status.is_ok().then(|| client.only(&asked.endpoint));
-        async move { client?.call(&calls::HASH_KV, HashKvRequest { revision }).await.ok() }
+        async move { Some(client?.call(&calls::HASH_KV, HashKvRequest { revision }).await) }
     });
     let hashes = join_all(hashes).await;
-    endpoints.iter_mut().zip(hashes).for_each(|(asked, hash)| asked.hash = hash);
+    for (asked, hash) in endpoints.iter_mut().zip(hashes) {
+        let Some(hash) = hash else { continue };
+        asked.is_refused = hash.as_ref().is_err_and(is_refused);
+        asked.hash = hash.ok();
+    }
 }
 
 /// Returns whether two endpoints have the same address. The scheme may be missing in `--endpoints`.

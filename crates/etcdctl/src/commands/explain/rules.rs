@@ -1,11 +1,13 @@
 //! The rules. Each detects one problem and knows how to fix it.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use etcd_cli::go;
 use etcd_membership::{ClusterVersion, Version};
-use etcd_proto::etcdserverpb::AlarmType;
+use etcd_proto::etcdserverpb::{AlarmType, Member};
+use http::Uri;
 
 use super::disk::Disk;
 use super::facts::{Facts, member_id};
@@ -32,9 +34,22 @@ const SLOW_COMMIT: f64 = 0.064;
 /// wait ten times as long before they start an election.
 const SLOW_AT_TIMES: f64 = 0.1;
 
+const ADVERTISE: &str = "restart it with --advertise-client-urls that clients can reach";
+
 type Rule = fn(&Facts, &mut Vec<Finding>);
 
-const RULES: [Rule; 8] = [quorum, clusters, unreachable, never_started, alarms, quota, certificates, disks];
+const RULES: [Rule; 10] = [
+    quorum,
+    clusters,
+    permissions,
+    localhost,
+    unreachable,
+    never_started,
+    alarms,
+    quota,
+    certificates,
+    disks,
+];
 
 /// Rules that compare members. They make no sense for members of different clusters.
 const COMPARISONS: [Rule; 3] = [data, versions, lag];
@@ -96,9 +111,41 @@ fn clusters(facts: &Facts, findings: &mut Vec<Finding>) {
     }
 }
 
+fn permissions(facts: &Facts, findings: &mut Vec<Finding>) {
+    if facts.endpoints.iter().any(|asked| asked.is_refused) {
+        let problem = "was not checked completely: some checks need the role root".to_owned();
+        findings.push(finding(Warning, "the cluster", problem, "etcdctl explain --user root"));
+    }
+}
+
+fn localhost(facts: &Facts, findings: &mut Vec<Finding>) {
+    for member in facts.members.iter().filter(|member| advertises_localhost(member)) {
+        let urls = member.client_ur_ls.join(",");
+        let problem = format!("advertises {urls}, which cannot be reached from other hosts");
+        findings.push(finding(Warning, facts.name(member.id), problem, ADVERTISE));
+    }
+}
+
+/// Returns whether a member can be reached by members on other hosts, but not by clients there.
+fn advertises_localhost(member: &Member) -> bool {
+    let is_local = |url: &String| {
+        let Ok(url) = url.parse::<Uri>() else { return true };
+        let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+        host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback() || ip.is_unspecified())
+    };
+    !member.client_ur_ls.is_empty()
+        && member.client_ur_ls.iter().all(is_local)
+        && !member.peer_ur_ls.iter().all(is_local)
+}
+
 fn unreachable(facts: &Facts, findings: &mut Vec<Finding>) {
     for asked in &facts.endpoints {
         let Err(reason) = &asked.status else { continue };
+        let member = facts.members.iter().find(|member| Some(member.id) == asked.advertised_by);
+        // Other rules name these causes.
+        if asked.is_refused || member.is_some_and(advertises_localhost) {
+            continue;
+        }
         let answers_elsewhere =
             asked.advertised_by.filter(|id| facts.answers().any(|(_, status)| member_id(status) == *id));
         findings.push(match (answers_elsewhere, asked.advertised_by) {
@@ -106,7 +153,7 @@ fn unreachable(facts: &Facts, findings: &mut Vec<Finding>) {
                 Warning,
                 facts.name(id),
                 format!("advertises {}, which cannot be reached from here ({reason})", asked.endpoint),
-                "restart it with --advertise-client-urls that clients can reach",
+                ADVERTISE,
             ),
             (None, Some(id)) => finding(
                 Warning,

@@ -32,6 +32,7 @@ fn healthy() -> Facts {
             raft_applied_index: 10_000,
             ..StatusResponse::default()
         }),
+        is_refused: false,
         hash: Some(HashKvResponse { header: header(7, id), hash: 5, compact_revision: 1, hash_revision: 9 }),
         // The disk is fast, but the machine has also done something else.
         disk: Disk {
@@ -154,4 +155,22 @@ fn a_problem_is_printed() {
     assert_eq!(finding.words(), "warning: infra1 is slow\n    wait\n");
     let json = r#"{"severity":"warning","subject":"infra1","problem":"is slow","fix":"wait"}"#;
     assert_eq!(finding.json().to_string(), json);
+}
+
+#[test]
+fn localhost_is_named_even_if_the_member_cannot_be_reached() {
+    for url in ["http://localhost:2379", "https://127.0.0.1:2379", "http://[::1]:2379", "http://0.0.0.0:2379"]
+    {
+        let change = |facts: &mut Facts| {
+            facts.members[1].client_ur_ls = vec![url.into()];
+            facts.members[1].peer_ur_ls = vec!["http://host2:2380".into()];
+            facts.endpoints[1].advertised_by = Some(2);
+            facts.endpoints[1].status = Err("connection refused".into());
+        };
+        check(
+            change,
+            Severity::Warning,
+            &format!("infra2 advertises {url}, which cannot be reached from other"),
+        );
+    }
 }
