@@ -89,6 +89,10 @@ fn the_console_shows_changes_of_the_cluster() {
     assert_eq!(browser.run("document.querySelector('article h1').innerText"), SCRIPT);
     assert_eq!(browser.run("document.scripts.length === 1 && !document.title.includes('harmed')"), true);
 
+    let lease = ctl.json(&["lease", "grant", "3600"])["ID"].as_i64().unwrap();
+    browser.run("location.hash = '#/leases'");
+    browser.wait_for(&format!("document.body.innerText.includes('{lease:x}')"));
+
     browser.run("location.hash = '#/cluster'");
     cluster.kill(1).unwrap();
     browser.wait_for("document.querySelector('[data-state=down] h3')?.innerText === 'infra1'");
@@ -120,6 +124,12 @@ fn rejects_other_sites(browser: &mut Browser, other: &str, address: &str) {
         let answer = request.header("x-console-token", token).call().unwrap();
         assert_eq!(answer.status(), status, "{origin}");
     }
+    // Its own page cannot write without --allow-writes.
+    let request = agent.post(format!("{console}api/write")).header("origin", &console[..console.len() - 1]);
+    let request = request.header("x-console-token", token).content_type("application/json");
+    let mut answer = request.send(r#"{"key": "a2V5", "value": "a2V5", "seen": 0}"#).unwrap();
+    assert_eq!(answer.status(), 403);
+    assert!(answer.body_mut().read_to_string().unwrap().contains("--allow-writes"));
 }
 
 /// Writes and deletes keys on the page of a console with `--allow-writes`.
