@@ -35,6 +35,7 @@ mod reads;
 pub(crate) mod recover;
 mod rounds;
 mod sent_snapshots;
+mod stalled_log;
 pub(crate) mod status;
 pub(crate) mod storage;
 #[cfg(test)]
@@ -74,6 +75,8 @@ pub struct Core {
     drawn_for: (u64, StateRole),
     /// Numbers of the rounds that are not durable yet, and whether they change the log.
     rounds: VecDeque<(u64, bool)>,
+    /// The number of ticks in which rounds have waited and none has become durable.
+    ticks_without_sync: usize,
     /// A hard state in which only the commit index changed. It is saved together with the next round that
     /// must be synced.
     unsaved: Option<eraftpb::HardState>,
@@ -136,6 +139,7 @@ impl Core {
             raw,
             options,
             rounds: VecDeque::new(),
+            ticks_without_sync: 0,
             unsaved: None,
             applied_conf,
             announced: Announced::default(),
@@ -169,6 +173,7 @@ impl Core {
         self.tick_transfer();
         self.tick_early_elections();
         self.tick_delivered();
+        self.tick_stalled_log();
         let raft = &mut self.raw.raft;
         let due = raft.election_elapsed + 1 >= self.timeout;
         if due && raft.state != StateRole::Leader && !self.may_campaign() {

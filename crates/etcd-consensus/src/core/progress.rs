@@ -11,6 +11,7 @@ impl Core {
     pub fn persisted(&mut self, round: u64) {
         while self.rounds.front().is_some_and(|(number, _)| *number <= round) {
             self.rounds.pop_front();
+            self.ticks_without_sync = 0;
         }
         self.raw.on_persist_ready(round);
         self.report_applied();

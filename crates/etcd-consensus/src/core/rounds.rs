@@ -24,9 +24,10 @@ impl Core {
         let states = ready.take_read_states();
         let mut output = Output { leadership: self.new_leadership(), ..Output::default() };
         output.committed = self.track_committed(ready.take_committed_entries());
-        let messages = outgoing(ready.take_messages(), &mut output.snapshots);
+        let mut messages = outgoing(ready.take_messages(), &mut output.snapshots);
         self.note_announced(&messages);
-        let after = outgoing(ready.take_persisted_messages(), &mut output.snapshots);
+        let mut after = outgoing(ready.take_persisted_messages(), &mut output.snapshots);
+        messages.extend(after.extract_if(.., |message| is_request_of_client(message)));
         let persist = self.prepare_persist(&mut ready, after);
         let round = ready.number();
         self.raw.advance_append_async(ready);
@@ -90,6 +91,11 @@ impl Core {
         self.leadership = now;
         changed.then_some(now)
     }
+}
+
+/// Returns whether a message only passes a request to the leader. It promises nothing, so it need not wait for the disk.
+fn is_request_of_client(message: &raftpb::Message) -> bool {
+    matches!(message.r#type(), raftpb::MessageType::MsgProp | raftpb::MessageType::MsgReadIndex)
 }
 
 /// Converts messages, and moves those to `snapshots` that need data from the state machine.

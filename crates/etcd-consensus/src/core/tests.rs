@@ -17,6 +17,7 @@ mod noise;
 mod reads;
 mod replication;
 mod rules;
+mod stalled_log;
 
 /// One core, and the state of its driver.
 pub(super) struct Node {

@@ -27,7 +27,11 @@ impl<S: 'static> RaftThread<S> {
 
     pub(super) fn may_start_round(&self) -> bool {
         let in_progress = self.rounds.len();
-        in_progress == 0 || (in_progress < ROUNDS_AHEAD && self.waiting_proposals() >= MIN_PROPOSALS_AHEAD)
+        // A member with a stalled log passes its proposals to the next leader.
+        let forwards = self.core.has_stalled_log() && !self.core.is_leader();
+        in_progress == 0
+            || forwards
+            || (in_progress < ROUNDS_AHEAD && self.waiting_proposals() >= MIN_PROPOSALS_AHEAD)
     }
 
     /// Returns how many proposals must wait in the queue to need a turn. `persisted` is whether the next durable round

@@ -38,6 +38,27 @@ fn the_leader_transfers_leadership_to_a_voter() {
 }
 
 #[test]
+fn a_leader_with_a_stalled_disk_hands_over() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: etcd 3.4 was built without failpoints");
+        return;
+    }
+    let mut cluster = start(cluster(3));
+    cluster.wait_for_names();
+    let leader = cluster.wait_for_leader().unwrap();
+    let ctl = Ctl::ours(&[&cluster.client_urls()[(leader + 1) % 3]]);
+    cluster.member(leader).failpoints().set("walBeforeSync", "sleep(\"1h\")").unwrap();
+    // The second write waits at the old leader, which passes it to the new one.
+    for value in ["1", "2", "3"] {
+        assert_eq!(ctl.ok(&["put", "k", value]), "OK\n");
+    }
+    cluster.wait_for_metric(leader, "etcd_server_is_leader", |value| value == 0.0);
+    let log = std::fs::read_to_string(cluster.member(leader).log()).unwrap();
+    assert!(log.contains("the sync of the log has stalled; transferring leadership"), "{log}");
+    cluster.kill(leader).unwrap();
+}
+
+#[test]
 fn a_downgrade_is_validated_started_and_canceled() {
     if is_go_3_4() {
         return;
