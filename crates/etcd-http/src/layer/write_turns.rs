@@ -34,9 +34,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for WriteTurns {
                 return Poll::Pending;
             }
         }
-        let outcome = match slices.iter().find(|slice| !slice.is_empty()) {
-            Some(first) if first.len() > TURN => Pin::new(stream).poll_write(context, &first[..TURN]),
-            _ => Pin::new(stream).poll_write_vectored(context, slices),
+        let outcome = if slices.iter().map(|slice| slice.len()).sum::<usize>() > TURN {
+            Pin::new(stream).poll_write_vectored(context, &first_turn(slices))
+        } else {
+            Pin::new(stream).poll_write_vectored(context, slices)
         };
         if let Poll::Ready(Ok(written)) = outcome {
             self.written += written;
@@ -45,12 +46,32 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for WriteTurns {
     }
 }
 
+/// Returns the first [`TURN`] bytes.
+fn first_turn<'a>(slices: &'a [IoSlice<'_>]) -> Vec<IoSlice<'a>> {
+    let mut left = TURN;
+    let parts = slices.iter().map(|slice| {
+        let length = slice.len().min(left);
+        left -= length;
+        IoSlice::new(&slice[..length])
+    });
+    parts.collect()
+}
+
 #[cfg(test)]
 mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
 
     use super::*;
     use crate::layer::Layered;
+
+    #[tokio::test]
+    async fn a_large_body_after_a_small_head_is_written_in_turns() {
+        let (stream, _client) = duplex(4 * TURN);
+        let mut stream = Layered::new(stream, WriteTurns::default());
+        let body = vec![0; 2 * TURN];
+        let written = stream.write_vectored(&[IoSlice::new(b"head"), IoSlice::new(&body)]).await;
+        assert_eq!(written.unwrap(), TURN);
+    }
 
     #[tokio::test]
     async fn another_task_runs_while_a_connection_writes_much() {
