@@ -6,12 +6,16 @@ use raft::{INVALID_ID, StateRole};
 use super::Core;
 use super::output::{Output, ReadState};
 use super::read_requests::ReadRequest;
+use crate::convert::message::to_raft;
 
-/// Length of the context of a read index request from this member: its id and a number.
-const CONTEXT_BYTES: usize = 16;
-/// Length of the context of a leader's heartbeat round: its id, the term and a number. Must differ from
-/// [`CONTEXT_BYTES`].
-const ROUND_BYTES: usize = 24;
+/// The purpose of a context, and its first byte. The id of a member, its term and a number follow.
+#[derive(Clone, Copy)]
+enum Purpose {
+    /// A read index request of a follower.
+    Request = 1,
+    /// A heartbeat round of a leader.
+    Round = 2,
+}
 
 /// The error of requesting a read index. Repeat the request with a new context when the leader changes, or
 /// after some time.
@@ -35,7 +39,8 @@ impl Core {
     ///
     /// A leader answers after a heartbeat round that began after the request. All requests from before the
     /// round share it, and there is one round at a time. If a round takes longer than the time between two
-    /// heartbeats, it counts as lost, and another one begins.
+    /// heartbeats, it counts as lost, and another one begins. No round is needed if the leader and the follower
+    /// that asks are a quorum.
     ///
     /// This member must never use the same `context` twice, not even after a restart: a late answer to the
     /// first request would count for the second.
@@ -47,7 +52,7 @@ impl Core {
         if self.is_leader() {
             self.add_read_request(ReadRequest::Local(context));
         } else {
-            self.raw.read_index(self.context_bytes(context));
+            self.raw.read_index(self.context_bytes(Purpose::Request, context));
         }
         Ok(())
     }
@@ -85,11 +90,25 @@ impl Core {
     pub(super) fn handle_read_index(&mut self, message: raftpb::Message) {
         let id = message.from;
         let Some(entry) = message.entries.into_iter().next() else { return };
-        if id != self.id() {
+        if id != self.id() && self.is_confirmed_by(id, &entry.data) {
+            let answer = answer(self.id(), id, self.term(), self.commit(), entry);
+            self.raw.raft.msgs.extend(to_raft(answer));
+        } else if id != self.id() {
             self.add_read_request(ReadRequest::Remote { id, entry });
         } else if let Some(context) = self.own_context(&entry.data) {
             self.add_read_request(ReadRequest::Local(context));
         }
+    }
+
+    /// Returns whether a request needs no heartbeat round.
+    ///
+    /// A round shows that a quorum was still in this leader's term after the read began. The request shows the same for its
+    /// sender, because its context contains the sender's term. With up to three voters, the sender and the leader are a quorum.
+    fn is_confirmed_by(&self, sender: u64, context: &[u8]) -> bool {
+        parse_context(Purpose::Request, context)
+            .is_some_and(|[id, term, _]| id == sender && self.leads_in(term))
+            && !self.lacks_commit_in_term()
+            && self.raw.raft.prs().has_quorum(&[self.id(), sender].into_iter().collect())
     }
 
     fn add_read_request(&mut self, request: ReadRequest) {
@@ -112,7 +131,7 @@ impl Core {
             return;
         }
         if let Some(number) = self.read_requests.begin(self.options.heartbeat_ticks) {
-            self.raw.read_index(self.round_bytes(number));
+            self.raw.read_index(self.context_bytes(Purpose::Round, number));
         }
     }
 
@@ -133,61 +152,49 @@ impl Core {
         for request in self.read_requests.confirm(number) {
             match request {
                 ReadRequest::Local(context) => output.read_states.push(ReadState { context, index }),
-                ReadRequest::Remote { id, entry } => output.messages.push(raftpb::Message {
-                    r#type: MessageType::MsgReadIndexResp.into(),
-                    from,
-                    to: id,
-                    term,
-                    index,
-                    entries: vec![entry],
-                    ..raftpb::Message::default()
-                }),
+                ReadRequest::Remote { id, entry } => {
+                    output.messages.push(answer(from, id, term, index, entry))
+                }
             }
         }
     }
 
     /// Returns the bytes of a context. They contain the member's id, because contexts are compared across the
     /// cluster.
-    fn context_bytes(&self, context: u64) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(CONTEXT_BYTES);
-        bytes.extend(self.id().to_be_bytes());
-        bytes.extend(context.to_be_bytes());
-        bytes
+    fn context_bytes(&self, purpose: Purpose, number: u64) -> Vec<u8> {
+        let fields = [self.id(), self.term(), number].map(u64::to_be_bytes);
+        [&[purpose as u8], fields.as_flattened()].concat()
     }
 
     fn own_context(&self, bytes: &[u8]) -> Option<u64> {
-        let bytes: &[u8; CONTEXT_BYTES] = bytes.try_into().ok()?;
-        number_after(&self.id().to_be_bytes(), bytes)
-    }
-
-    /// Returns the context of a heartbeat round. Raft ignores heartbeats of earlier terms, so the term is not
-    /// strictly necessary.
-    fn round_bytes(&self, number: u64) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(ROUND_BYTES);
-        bytes.extend(self.id().to_be_bytes());
-        bytes.extend(self.term().to_be_bytes());
-        bytes.extend(number.to_be_bytes());
-        bytes
+        let [id, _term, number] = parse_context(Purpose::Request, bytes)?;
+        (id == self.id()).then_some(number)
     }
 
     /// Returns the number of a round that this member began as the leader in the current term.
     fn round_number(&self, bytes: &[u8]) -> Option<u64> {
-        let mut begin = [0; ROUND_BYTES - 8];
-        begin[..8].copy_from_slice(&self.id().to_be_bytes());
-        begin[8..].copy_from_slice(&self.term().to_be_bytes());
-        self.is_leader().then(|| number_after(&begin, bytes)).flatten()
+        let [id, term, number] = parse_context(Purpose::Round, bytes)?;
+        (id == self.id() && self.leads_in(term)).then_some(number)
     }
 }
 
-/// Returns the number at the end of `bytes`, which must consist of `begin` and the number.
-fn number_after(begin: &[u8], bytes: &[u8]) -> Option<u64> {
-    let number = bytes.strip_prefix(begin)?.try_into().ok()?;
-    Some(u64::from_be_bytes(number))
+/// Returns the answer to the request of another member.
+fn answer(from: u64, to: u64, term: u64, index: u64, request: raftpb::Entry) -> raftpb::Message {
+    let r#type = MessageType::MsgReadIndexResp.into();
+    raftpb::Message { r#type, from, to, term, index, entries: vec![request], ..raftpb::Message::default() }
+}
+
+/// Returns the id, the term and the number. Returns `None` for other contexts, such as those of Go's etcd.
+fn parse_context(purpose: Purpose, bytes: &[u8]) -> Option<[u64; 3]> {
+    match bytes.strip_prefix(&[purpose as u8])?.as_chunks() {
+        (&[id, term, number], []) => Some([id, term, number].map(u64::from_be_bytes)),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 impl Core {
     pub(super) fn context_for_test(&self, context: u64) -> Vec<u8> {
-        self.context_bytes(context)
+        self.context_bytes(Purpose::Request, context)
     }
 }

@@ -37,7 +37,7 @@ impl Net {
 
 #[test]
 fn a_round_serves_all_members() {
-    let mut net = Net::new(3);
+    let mut net = Net::new(5);
     net.elect(1);
     for id in 1..=3 {
         net.core(id).read_index(id * 10).unwrap();
@@ -47,7 +47,7 @@ fn a_round_serves_all_members() {
     }
     let sent = net.pump(1);
     let asked = rounds(&sent);
-    assert_eq!(asked.len(), 2, "one heartbeat for each follower");
+    assert_eq!(asked.len(), 4, "one heartbeat for each follower");
     assert_eq!(asked[0].1, asked[1].1);
     net.inbox.extend(sent);
     net.settle();
@@ -59,7 +59,7 @@ fn a_round_serves_all_members() {
 
 #[test]
 fn a_request_during_a_round_waits_for_the_next_one() {
-    let mut net = Net::new(3);
+    let mut net = Net::new(5);
     net.elect(1);
     net.core(1).read_index(1).unwrap();
     let first = net.pump(1);
@@ -119,7 +119,7 @@ fn a_lost_round_is_followed_by_another() {
 
 #[test]
 fn a_leader_that_steps_down_drops_its_requests() {
-    let mut net = Net::new(3);
+    let mut net = Net::new(5);
     net.elect(1);
     net.core(1).read_index(1).unwrap();
     let stale = net.pump(1);
@@ -192,4 +192,48 @@ fn read_requests_are_bounded() {
     net.core(1).step(ack).unwrap();
     assert_eq!(answers(net.pump(1)), MAX_READ_REQUESTS);
     assert_eq!(net.core(1).read_index(1), Ok(()));
+}
+
+#[test]
+fn a_follower_needs_no_round_if_it_is_a_quorum_with_the_leader() {
+    for (members, heartbeats) in [(2, 0), (3, 0), (4, 3)] {
+        let mut net = Net::new(members);
+        net.elect(1);
+        let commit = net.write();
+        net.core(2).read_index(7).unwrap();
+        let request = net.pump(2).remove(0);
+        net.core(1).step(request).unwrap();
+        let sent = net.pump(1);
+        assert_eq!(rounds(&sent).len(), heartbeats, "{members} members");
+        net.inbox.extend(sent);
+        net.settle();
+        assert_eq!(net.reads(2), [(7, commit)]);
+    }
+}
+
+#[test]
+fn a_learner_does_not_confirm_the_leader() {
+    let mut net = Net::new(3);
+    net.elect(1);
+    net.core(1).propose_conf_change(&change(raftpb::ConfChangeType::ConfChangeAddLearnerNode, 3)).unwrap();
+    net.settle();
+    net.cut = [2].into();
+    net.core(3).read_index(7).unwrap();
+    net.settle();
+    assert_eq!(net.reads(3), []);
+}
+
+#[test]
+fn a_request_of_a_later_term_does_not_confirm_an_old_leader() {
+    let mut net = Net::new(3);
+    net.elect(1);
+    net.cut = [1].into();
+    for _ in 0..50 {
+        [2, 3].into_iter().for_each(|id| net.core(id).tick());
+        net.settle();
+    }
+    assert!(net.core(1).is_leader() && net.core(2).term() > net.core(1).term());
+    let context = net.core(2).context_for_test(7);
+    net.core(1).step(read_index(2, context)).unwrap();
+    assert!(net.pump(1).iter().all(|sent| sent.r#type() == MessageType::MsgHeartbeat));
 }
