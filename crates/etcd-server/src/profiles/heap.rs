@@ -22,7 +22,8 @@ const MAX_DEPTH: usize = 64;
 const FILTER_SIZE: usize = 1 << 20;
 
 /// Functions of the recorder and of the allocator, which are above the interesting ones.
-const OWN_FUNCTIONS: [&str; 4] = ["profiles::heap", "backtrace::", "__rust_", "__rustc"];
+const OWN_FUNCTIONS: [&str; 4] =
+    ["profiles::heap", "backtrace::backtrace::", "__rust_alloc", "__rust_realloc"];
 
 static IS_RECORDING: AtomicBool = AtomicBool::new(false);
 
@@ -207,6 +208,13 @@ mod tests {
     use std::alloc::System;
 
     use super::*;
+
+    #[test]
+    fn the_start_of_a_thread_is_not_a_function_of_the_recorder() {
+        // Optimized stacks are short. If this function counted, all functions above it would be left out.
+        let start = "std::sys::backtrace::__rust_begin_short_backtrace";
+        assert!(!OWN_FUNCTIONS.iter().any(|text| start.contains(text)));
+    }
 
     #[test]
     #[expect(unsafe_code, reason = "calls an allocator directly")]
