@@ -35,6 +35,7 @@ mod service;
 mod client;
 mod listener;
 mod long_work;
+mod wake_ups;
 mod workers;
 
 mod connection;
@@ -64,4 +65,5 @@ pub use service::{Routes, Service};
 pub use streams::reset_with;
 pub use unread::{DoesNotRead, has_room, room};
 pub use upgrade::{Upgrade, Upgrades};
+pub use wake_ups::in_batch;
 pub use workers::{StartError, Workers, lower_priority};

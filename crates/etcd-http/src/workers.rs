@@ -11,6 +11,8 @@ use rustix::process::setpriority_process;
 use tokio::runtime;
 use tokio::sync::mpsc;
 
+use crate::wake_ups;
+
 /// A worker thread could not be started.
 #[derive(Debug, thiserror::Error)]
 #[error("could not start worker {worker}")]
@@ -90,6 +92,7 @@ impl Worker {
         // The listener limits the length: each job holds a connection slot.
         let (jobs, mut queue) = mpsc::unbounded_channel::<Job>();
         thread::Builder::new().name(format!("http-{number}")).spawn(move || {
+            runtime.spawn(wake_ups::run());
             runtime.block_on(async move {
                 let mut connections = tokio::task::JoinSet::new();
                 loop {

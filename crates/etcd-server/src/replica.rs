@@ -22,6 +22,7 @@ use etcd_apply::{
     AlarmState, ClusterState, DowngradeState, Request, Response, has_ranges, leaves_out_ranges,
 };
 use etcd_consensus::Raft;
+use etcd_http::in_batch;
 use etcd_membership::{ClusterId, ClusterVersion, Member, MemberId};
 use etcd_metrics::{FROM_100_US, Histogram};
 use etcd_mvcc::{Budget, RangeError, Store};
@@ -164,7 +165,7 @@ impl ServerReplica {
     pub(crate) async fn barrier(&self, serializable: bool) -> Result<(), Error> {
         if !serializable {
             let began = Instant::now();
-            match timeout(self.0.options.request_timeout, self.0.raft.read_index()).await {
+            match timeout(self.0.options.request_timeout, in_batch(self.0.raft.read_index())).await {
                 Ok(Ok(_index)) => Delays { confirm: began.elapsed().into(), ..Delays::default() }.report(),
                 Ok(Err(error)) => return Err(submit_error(error)),
                 Err(_elapsed) => return Err(Error::Timeout),

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use etcd_api::{Caller, Delays, Error};
 use etcd_apply::{Envelope, Outcome, Request, Response};
 use etcd_auth::Identity;
+use etcd_http::in_batch;
 use etcd_proto::etcdserverpb::RangeRequest;
 use tokio::time::timeout;
 
@@ -116,7 +117,7 @@ impl ServerReplica {
     pub(crate) async fn outcome(&self, waiting: &mut Waiting<'_, Applied>) -> Result<Outcome, Error> {
         let inner = &*self.0;
         let began = Instant::now();
-        match timeout(inner.options.request_timeout, waiting.outcome()).await {
+        match timeout(inner.options.request_timeout, in_batch(waiting.outcome())).await {
             Ok(Some(Applied { outcome, committed, begun })) => {
                 Delays {
                     log: committed.saturating_duration_since(began).into(),
