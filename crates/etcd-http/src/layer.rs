@@ -3,6 +3,7 @@
 //! Each layer has one purpose. It implements the methods of [`Layer`] that it needs; [`Layered`] applies it
 //! to a stream.
 
+mod joined_writes;
 mod write_timeout;
 mod write_turns;
 
@@ -12,6 +13,7 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+pub(crate) use joined_writes::JoinedWrites;
 pub use write_timeout::WriteTimeout;
 pub(crate) use write_turns::WriteTurns;
 

@@ -15,7 +15,7 @@ use super::guarded::Guarded;
 use super::{Graceful, Port, Stream};
 use crate::authority::AuthorityRewriter;
 use crate::client::Client;
-use crate::layer::Layered;
+use crate::layer::{JoinedWrites, Layered};
 use crate::options::Http2Options;
 use crate::pings::{OpenCalls, PingLimiter};
 use crate::service::Service;
@@ -54,6 +54,7 @@ impl<S: Service> Port<S> {
         });
         let max_header_bytes = self.options.max_header_bytes.max(8 << 10);
         let stream = Layered::new(stream, AuthorityRewriter::new(max_header_bytes));
+        let stream = Layered::new(stream, JoinedWrites::default());
         let mut builder = http2::Builder::new(Streams(unread));
         builder
             .timer(TokioTimer::new())
