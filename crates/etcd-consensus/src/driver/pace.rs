@@ -9,40 +9,51 @@ const BUSY_READERS_PER_SECOND: f64 = 4_000.0;
 /// wake-ups; with that many readers, one millisecond collects several for the price of one.
 const INTERVAL: Duration = Duration::from_millis(1);
 
+/// Number of waiting readers from which requests are delayed. A few fast clients would only wait for themselves.
+const MANY_WAITING: usize = 16;
+
 /// Decides at each tick whether there are many readers, and if so, when the next request may be sent.
 #[derive(Debug)]
 pub(crate) struct ReadPacer {
     /// Minimum number of readers in one tick that counts as busy.
     busy_readers: u64,
     arrived: u64,
+    most_waiting: usize,
     is_busy: bool,
-    next: Instant,
+    next: Option<Instant>,
 }
 
 impl ReadPacer {
-    pub(crate) fn new(tick: Duration, now: Instant) -> Self {
+    pub(crate) fn new(tick: Duration) -> Self {
         // A fraction of a reader does not matter.
         let busy_readers = (tick.as_secs_f64() * BUSY_READERS_PER_SECOND).ceil() as u64;
-        Self { busy_readers: busy_readers.max(1), arrived: 0, is_busy: false, next: now }
+        Self { busy_readers: busy_readers.max(1), arrived: 0, most_waiting: 0, is_busy: false, next: None }
     }
 
-    pub(crate) fn add_readers(&mut self, readers: usize) {
+    /// Counts new readers. `waiting` includes them.
+    pub(crate) fn add_readers(&mut self, readers: usize, waiting: usize) {
         self.arrived += readers as u64;
+        self.most_waiting = self.most_waiting.max(waiting);
     }
 
     pub(crate) fn tick(&mut self) {
-        self.is_busy = std::mem::take(&mut self.arrived) >= self.busy_readers;
+        self.is_busy = self.arrived >= self.busy_readers && self.most_waiting >= MANY_WAITING;
+        (self.arrived, self.most_waiting) = (0, 0);
+    }
+
+    /// Ends the delay if its time has passed. A delay must not end during a turn: then no request would be sent, and no
+    /// turn would be planned for it.
+    pub(crate) fn begin_turn(&mut self, now: Instant) {
+        self.next.take_if(|next| *next <= now);
     }
 
     /// Returns the time at which the next request may be sent, or `None` if it may be sent now.
     pub(crate) fn next_request_at(&self) -> Option<Instant> {
-        self.is_busy.then_some(self.next).filter(|next| *next > Instant::now())
+        self.next
     }
 
-    pub(crate) fn request_sent(&mut self) {
-        if self.is_busy {
-            self.next = Instant::now() + INTERVAL;
-        }
+    pub(crate) fn request_sent(&mut self, now: Instant) {
+        self.next = self.is_busy.then(|| now + INTERVAL);
     }
 }
 
@@ -52,20 +63,17 @@ mod tests {
 
     #[test]
     fn requests_are_delayed_only_with_many_readers() {
-        let mut pace = ReadPacer::new(Duration::from_secs(3600), Instant::now());
-        pace.add_readers(1_000_000);
-        pace.tick();
-        pace.request_sent();
-        assert_eq!(pace.next_request_at(), None, "a million readers per hour are few");
-
-        pace.add_readers(20_000_000);
-        assert_eq!(pace.next_request_at(), None, "the decision is made at the next tick");
-        pace.tick();
-        assert_eq!(pace.next_request_at(), None, "the first request is sent at once");
-        // Simulate a request that was just sent: the next one is due after the end of this test.
-        pace.next = Instant::now() + Duration::from_secs(3600);
-        assert_eq!(pace.next_request_at(), Some(pace.next));
-        pace.tick();
-        assert_eq!(pace.next_request_at(), None, "there are few readers again");
+        let (mut pace, now) = (ReadPacer::new(Duration::from_secs(1)), Instant::now());
+        for (readers, waiting, is_delayed) in
+            [(1000, 100, false), (20_000, 100, true), (20_000, 1, false), (0, 0, false)]
+        {
+            pace.add_readers(readers, waiting);
+            pace.tick();
+            assert_eq!(pace.next_request_at(), None, "the first request is sent at once");
+            pace.request_sent(now);
+            pace.begin_turn(now + INTERVAL / 2);
+            assert_eq!(pace.next_request_at(), is_delayed.then_some(now + INTERVAL), "{readers}, {waiting}");
+            pace.begin_turn(now + INTERVAL);
+        }
     }
 }

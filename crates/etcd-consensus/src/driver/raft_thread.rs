@@ -133,7 +133,9 @@ impl<S: 'static> RaftThread<S> {
 
     /// Handles all input, and its results. Returns whether there is more to do at once.
     fn turn(&mut self) -> bool {
-        self.tick();
+        let now = Instant::now();
+        self.pace.begin_turn(now);
+        self.tick(now);
         // Handle messages after reports: an answer to a round's messages must not come before the report that
         // the round is durable.
         let inbound = self.take_inbound();
@@ -152,8 +154,7 @@ impl<S: 'static> RaftThread<S> {
     }
 
     /// Missed ticks are not repeated: a member that was suspended must first hear from its leader.
-    fn tick(&mut self) {
-        let now = Instant::now();
+    fn tick(&mut self, now: Instant) {
         let Some(late) = now.checked_duration_since(self.next_tick) else { return };
         self.next_tick = (self.next_tick + self.options.tick).max(now);
         let heartbeat = u32::try_from(self.options.core.heartbeat_ticks).unwrap_or(u32::MAX);

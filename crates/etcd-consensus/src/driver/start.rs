@@ -161,7 +161,7 @@ impl Prepared {
             installing: None,
             next_tick: Instant::now() + options.tick,
             announcer: Announcer::default(),
-            pace: ReadPacer::new(options.tick, Instant::now()),
+            pace: ReadPacer::new(options.tick),
             options,
         };
         // If one thread fails to start, its channels are dropped, which stops the others.

@@ -1,6 +1,7 @@
 //! Linearizable reads: when to request a read index, and when to release the readers.
 
 use std::sync::atomic::Ordering;
+use std::time::Instant;
 
 use tracing::warn;
 
@@ -16,7 +17,7 @@ impl<S: 'static> RaftThread<S> {
             self.barrier.add(reader);
         }
         let taken = self.barrier.len() - before;
-        self.pace.add_readers(taken);
+        self.pace.add_readers(taken, before + taken);
         taken
     }
 
@@ -36,7 +37,7 @@ impl<S: 'static> RaftThread<S> {
                 warn!("waiting for ReadIndex response took too long, retrying");
             }
         }
-        self.pace.request_sent();
+        self.pace.request_sent(Instant::now());
     }
 
     pub(super) fn release_readers(&mut self) {
