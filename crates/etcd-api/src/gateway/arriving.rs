@@ -6,10 +6,12 @@
 use axum::body::Body as HttpBody;
 use bytes::{Buf as _, Bytes, BytesMut};
 use etcd_http::long_work;
+use etcd_proto::prost::encoding::{decode_key, decode_varint};
 use etcd_proto::schema::Message;
 use futures_util::stream;
 use http::{HeaderMap, Response};
 use http_body_util::BodyExt as _;
+use tokio::task::yield_now;
 use tonic::{Code, Status};
 
 use super::encode::{self, Fields, whole_fields};
@@ -82,6 +84,9 @@ impl Arriving {
                 fields.end(&mut json);
                 return if self.gathered.is_empty() { Ok((json, None)) } else { Err(malformed()) };
             }
+            // A large field must not delay other connections: it is not moved while it grows, and they run in between.
+            self.gathered.reserve(missing_bytes(&self.gathered).unwrap_or(0));
+            yield_now().await;
             self.read(self.gathered.len() + 1).await?;
         }
     }
@@ -110,6 +115,14 @@ impl Arriving {
             _ => Ok(()),
         }
     }
+}
+
+/// Returns the number of bytes that an incomplete field still needs, if its length has arrived.
+fn missing_bytes(mut field: &[u8]) -> Option<usize> {
+    decode_key(&mut field).ok()?;
+    let length = usize::try_from(decode_varint(&mut field).ok()?).ok()?;
+    // The last piece also contains the beginning of the next field.
+    length.checked_sub(field.len())?.checked_add(SMALL)
 }
 
 /// Converts complete fields. Many bytes are converted on another thread, so that they do not delay other requests of
