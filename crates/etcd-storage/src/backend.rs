@@ -6,6 +6,7 @@ use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 
 use redb::backends::FileBackend;
 use redb::{BackendError, DatabaseError, StorageBackend};
@@ -16,12 +17,28 @@ use crate::Faults;
 /// is synced at once, all writes of clients wait.
 pub(crate) const SYNC_STEP: usize = 2 << 20;
 
+/// The step for disks with fast syncs, in bytes.
+const MIN_SYNC_STEP: usize = 256 << 10;
+
+/// The speed of a simple SSD.
+const BYTES_PER_MICROSECOND: u128 = 256;
+
+/// Returns the step for a disk that can sync in this time. Writing a step takes about as long, so it delays the log by
+/// about one sync. Smaller steps would waste the time of a disk with slow syncs.
+fn step_for(sync: Duration) -> usize {
+    usize::try_from(sync.as_micros() * BYTES_PER_MICROSECOND)
+        .unwrap_or(SYNC_STEP)
+        .clamp(MIN_SYNC_STEP, SYNC_STEP)
+}
+
 /// A [`FileBackend`] that syncs large commits in steps, and calls [`Faults`] before each operation.
 pub(crate) struct Backend {
     file: FileBackend,
     no_sync: bool,
     /// Bytes written since the last sync.
     unsynced: AtomicUsize,
+    /// The number of bytes between two syncs, for the fastest sync so far.
+    step: AtomicUsize,
     /// Whether a sync has failed. Written data may be lost then, and no later sync would notice.
     has_failed: AtomicBool,
     faults: Option<Arc<dyn Faults>>,
@@ -34,15 +51,24 @@ impl Backend {
         faults: Option<Arc<dyn Faults>>,
     ) -> Result<Self, DatabaseError> {
         let (unsynced, has_failed) = (AtomicUsize::new(0), AtomicBool::new(false));
-        Ok(Self { file: FileBackend::new(file)?, no_sync, unsynced, has_failed, faults })
+        let step = AtomicUsize::new(SYNC_STEP);
+        Ok(Self { file: FileBackend::new(file)?, no_sync, unsynced, step, has_failed, faults })
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.unsynced.store(0, Ordering::Relaxed);
+        let bytes = self.unsynced.swap(0, Ordering::Relaxed);
         if let Some(faults) = &self.faults {
             faults.sync()?;
         }
-        if self.no_sync { Ok(()) } else { self.file.sync_data() }
+        if self.no_sync {
+            return Ok(());
+        }
+        let begun = Instant::now();
+        self.file.sync_data()?;
+        if bytes > 0 {
+            self.step.fetch_min(step_for(begun.elapsed()), Ordering::Relaxed);
+        }
+        Ok(())
     }
 }
 
@@ -75,7 +101,7 @@ impl StorageBackend for Backend {
         }
         self.file.write(offset, data)?;
         let unsynced = self.unsynced.fetch_add(data.len(), Ordering::Relaxed) + data.len();
-        if unsynced >= SYNC_STEP { self.sync_data() } else { Ok(()) }
+        if unsynced >= self.step.load(Ordering::Relaxed) { self.sync_data() } else { Ok(()) }
     }
 
     fn close(&self) -> io::Result<()> {
@@ -110,5 +136,18 @@ impl StorageBackend for Backend {
 impl fmt::Debug for Backend {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Backend").field("file", &self.file).field("no_sync", &self.no_sync).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn disks_with_slow_syncs_get_larger_steps() {
+        for (milliseconds, step) in [(0, MIN_SYNC_STEP), (1, MIN_SYNC_STEP), (4, 1_024_000), (100, SYNC_STEP)]
+        {
+            assert_eq!(step_for(Duration::from_millis(milliseconds)), step);
+        }
     }
 }
