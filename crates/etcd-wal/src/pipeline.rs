@@ -3,6 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
@@ -13,6 +14,9 @@ use crate::error::{At as _, DiskError};
 
 /// Temporary names of prepared files.
 const NAMES: [&str; 2] = ["0.tmp", "1.tmp"];
+
+/// The number of zeros that are written before the helper checks whether the log waits for the file.
+const STEP: u64 = 1 << 20;
 
 /// A zero-filled and locked file under a temporary name.
 #[derive(Debug)]
@@ -34,6 +38,8 @@ struct Source {
     dir: PathBuf,
     bytes: u64,
     count: u64,
+    /// Whether the log waits for the helper.
+    is_awaited: Arc<AtomicBool>,
 }
 
 #[derive(Debug)]
@@ -50,7 +56,8 @@ struct Helper {
 impl Pipeline {
     /// Creates a pipeline for files of `bytes` bytes in `dir`.
     pub(crate) fn new(disk: Arc<dyn Disk>, dir: &Path, bytes: u64) -> Self {
-        Self { source: Source { disk, dir: dir.to_path_buf(), bytes, count: 0 }, helper: None }
+        let source = Source { disk, dir: dir.to_path_buf(), bytes, count: 0, is_awaited: Arc::default() };
+        Self { source, helper: None }
     }
 
     /// Starts to prepare the next file, unless it was already requested or the disk allows no helper thread.
@@ -74,8 +81,11 @@ impl Pipeline {
     pub(crate) fn take(&mut self) -> Result<Prepared, DiskError> {
         match &mut self.helper {
             Some(helper) => {
+                self.source.is_awaited.store(true, Ordering::Relaxed);
                 helper.request();
-                helper.take().at(&self.source.dir)?
+                let taken = helper.take();
+                self.source.is_awaited.store(false, Ordering::Relaxed);
+                taken.at(&self.source.dir)?
             }
             None => self.source.make(),
         }
@@ -100,12 +110,23 @@ impl Source {
         let path = self.dir.join(NAMES[(self.count % 2) as usize]);
         self.count += 1;
         let file = self.disk.create(&path).at(&path)?;
-        file.zero_fill(0, self.bytes).at(&path)?;
+        self.fill(&*file).at(&path)?;
         if !file.try_lock().at(&path)? {
             let source = io::Error::new(io::ErrorKind::WouldBlock, "locked by another process");
             return Err(DiskError { path, source });
         }
         Ok(Prepared { path, file })
+    }
+
+    /// Writes the zeros. They only make later syncs faster, so the rest stays a hole if the log waits for the file.
+    fn fill(&self, file: &dyn DiskFile) -> io::Result<()> {
+        for from in (0..self.bytes).step_by(STEP as usize) {
+            if self.is_awaited.load(Ordering::Relaxed) {
+                return file.set_len(self.bytes);
+            }
+            file.zero_fill(from, self.bytes.min(from + STEP))?;
+        }
+        Ok(())
     }
 }
 
@@ -150,5 +171,24 @@ impl Drop for Helper {
         if let Ok(Ok(unused)) = self.files.try_recv() {
             let _ = self.disk.remove_file(&unused.path);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::MetadataExt as _;
+
+    use super::*;
+    use crate::FsDisk;
+
+    #[test]
+    fn no_zeros_are_written_while_the_log_waits() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut pipeline = Pipeline::new(Arc::new(FsDisk), dir.path(), 2 * STEP);
+        pipeline.request();
+        let _first = pipeline.take().unwrap();
+        let late = pipeline.take().unwrap().path;
+        assert!(late.metadata().unwrap().blocks() * 512 < STEP);
+        assert!(std::fs::read(late).unwrap() == vec![0; 2 * STEP as usize]);
     }
 }
