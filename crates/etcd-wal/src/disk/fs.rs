@@ -12,8 +12,11 @@ use rustix::io::Errno;
 use super::{Disk, DiskFile};
 
 /// Zeros are written and synced in chunks of this size, so that the log's own syncs never wait long.
-const ZERO_CHUNK: usize = 1 << 20;
-static ZEROS: [u8; ZERO_CHUNK] = [0; ZERO_CHUNK];
+const ZERO_CHUNK: u64 = 1 << 20;
+/// The size of one write. Linux caches a file in pieces of the size of its writes, and each later append has to visit all
+/// blocks of its piece.
+const ZERO_WRITE: usize = 32 << 10;
+static ZEROS: [u8; ZERO_WRITE] = [0; ZERO_WRITE];
 
 /// Files of the operating system.
 #[derive(Clone, Copy, Debug, Default)]
@@ -92,10 +95,12 @@ impl DiskFile for FsFile {
         }
         let mut offset = from;
         while offset < to {
-            let chunk = (to - offset).min(ZERO_CHUNK as u64) as usize;
-            self.0.write_all_at(&ZEROS[..chunk], offset)?;
-            self.0.sync_data()?;
-            offset += chunk as u64;
+            let length = (to - offset).min(ZERO_WRITE as u64);
+            self.0.write_all_at(&ZEROS[..length as usize], offset)?;
+            offset += length;
+            if offset == to || (offset - from).is_multiple_of(ZERO_CHUNK) {
+                self.0.sync_data()?;
+            }
         }
         Ok(())
     }
