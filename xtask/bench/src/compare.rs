@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, bail};
+use anyhow::{Context as _, bail, ensure};
 use etcd_testkit::Security;
 
-use crate::load::Load;
+use crate::load::{Kind, Load};
 use crate::measures::Measures;
 use crate::options::{Job, Run};
 use crate::report::{self, Side};
@@ -31,11 +31,18 @@ pub(crate) fn run(job: &Job) -> anyhow::Result<()> {
 pub(crate) fn measure(load: &Load, run: &Run) -> anyhow::Result<Comparison> {
     crate::keys::Keys::new(load.key_size, load.key_space)?;
     eprintln!("{}", load.describe());
-    let targets = targets(run)?;
+    ensure!(
+        !run.echo || matches!(load.kind, Kind::Range { keys: 1, .. }),
+        "--echo only answers reads of single keys"
+    );
+    let mut targets = targets(run)?;
     if load.needs_data() {
         for target in &targets {
             round::fill(target, load, run)?;
         }
+    }
+    if run.echo {
+        targets.push(Target::echo(load.value_size)?);
     }
     if targets.len() > 1 {
         eprintln!("the rounds alternate between the clusters; the other one keeps running without load");

@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) fn measure(target: &Target, load: &Load, _run: &Run, label: &str) -> anyhow::Result<Measures> {
     let total = load.total.context("this load needs a number of puts")?;
     let leader = target.spread(1, Spread::Leader)?.remove(0);
-    let follower = target.follower_of(&leader).context("the cluster has no follower")?;
+    let follower = target.spread(1, Spread::Follower)?.remove(0);
     let progress = Progress::new(label);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {

@@ -9,6 +9,7 @@ mod beside;
 mod catch_up;
 mod compare;
 mod connection;
+mod echo;
 mod failover;
 mod handshakes;
 mod keys;

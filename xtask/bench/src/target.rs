@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, bail};
 use etcd_testkit::{Cluster, Probe, Security, Usage, listener_on};
 
+use crate::echo::Echo;
 use crate::options::{Run, Spread};
 
 /// A cluster to measure.
@@ -24,6 +25,7 @@ pub(crate) struct Target {
     /// The processes of the members; empty if they are not all known on this machine.
     pids: Vec<u32>,
     cluster: Option<Cluster>,
+    _echo: Option<Echo>,
 }
 
 impl Target {
@@ -59,6 +61,22 @@ impl Target {
         Ok(target)
     }
 
+    /// Starts a server that answers all reads with a value of this size. Its CPU time counts for the load client.
+    pub(crate) fn echo(value_size: u64) -> anyhow::Result<Self> {
+        let echo = Echo::start(vec![0; usize::try_from(value_size)?].into())?;
+        Ok(Self {
+            label: "echo".into(),
+            binary: None,
+            version: "tonic".into(),
+            probes: Vec::new(),
+            addresses: vec![echo.address.to_string()],
+            is_tls: false,
+            pids: Vec::new(),
+            cluster: None,
+            _echo: Some(echo),
+        })
+    }
+
     /// Does not verify certificates of https URLs.
     fn of(urls: Vec<String>, security: &Security) -> anyhow::Result<Self> {
         let probes: Vec<_> = urls.iter().map(|url| Probe::with_security(url, "", security)).collect();
@@ -67,7 +85,17 @@ impl Target {
         let addresses = urls.iter().map(|url| host_and_port(url).to_owned()).collect();
         let is_tls = urls.iter().any(|url| url.starts_with("https://"));
         let label = urls.join(",");
-        Ok(Self { label, binary: None, version, probes, addresses, is_tls, pids: Vec::new(), cluster: None })
+        Ok(Self {
+            label,
+            binary: None,
+            version,
+            probes,
+            addresses,
+            is_tls,
+            pids: Vec::new(),
+            cluster: None,
+            _echo: None,
+        })
     }
 
     /// Returns the addresses for `count` connections.
@@ -76,6 +104,15 @@ impl Target {
         let chosen: Vec<&String> = match spread {
             Spread::All => self.addresses.iter().collect(),
             Spread::Leader => vec![&self.addresses[self.leader()?]],
+            Spread::Follower => {
+                let leader = &self.addresses[self.leader()?];
+                vec![
+                    self.addresses
+                        .iter()
+                        .find(|other| *other != leader)
+                        .context("the cluster has no follower")?,
+                ]
+            }
         };
         Ok(chosen.into_iter().cycle().take(count).cloned().collect())
     }
@@ -85,11 +122,6 @@ impl Target {
         let read =
             |pid: &u32| Usage::read(*pid).with_context(|| format!("the member with process id {pid} ended"));
         self.pids.iter().map(read).collect()
-    }
-
-    /// Returns the address of another member than that at `address`.
-    pub(crate) fn follower_of(&self, address: &str) -> Option<String> {
-        self.addresses.iter().find(|other| *other != address).cloned()
     }
 
     /// Returns the processes of the members.

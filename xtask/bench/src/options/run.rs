@@ -11,6 +11,8 @@ pub(crate) enum Spread {
     All,
     /// Only the leader
     Leader,
+    /// Only one follower
+    Follower,
 }
 
 /// The clusters to measure, the number of rounds, and the output.
@@ -28,7 +30,10 @@ pub(crate) struct Run {
     /// Compare the same server with TLS (automatic certificates) and without
     #[arg(long, conflicts_with_all = ["against", "endpoints"])]
     pub(crate) tls: bool,
-    /// Rounds for each cluster [default: 1, or 5 with --against or --tls]
+    /// Compare reads of single keys with a gRPC server of tonic that does no work
+    #[arg(long, conflicts_with_all = ["against", "endpoints", "tls", "target"])]
+    pub(crate) echo: bool,
+    /// Rounds for each cluster [default: 1, or 5 for a comparison]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=1000))]
     rounds: Option<u64>,
     /// Number of members of a new cluster
@@ -54,7 +59,7 @@ pub(crate) struct Run {
 
 impl Run {
     pub(crate) fn rounds(&self) -> u64 {
-        self.rounds.unwrap_or_else(|| if self.against.is_some() || self.tls { 5 } else { 1 })
+        self.rounds.unwrap_or_else(|| if self.against.is_some() || self.tls || self.echo { 5 } else { 1 })
     }
 
     pub(crate) fn threads(&self) -> usize {
