@@ -45,7 +45,7 @@ fn the_life_of_a_cluster() {
 /// Runs the document with a Go etcd of version 3.5 or later as `etcd-go`.
 #[test]
 fn a_cluster_of_go_etcd_can_be_migrated_in_both_directions() {
-    if peer_etcd().is_some() {
+    if peer_etcd().is_some() && foreign("curl").is_some() {
         run_with_own_tools("migration.md", 50);
     }
 }

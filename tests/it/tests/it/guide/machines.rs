@@ -23,8 +23,8 @@ impl Running {
 
     /// Stops it with a signal, and waits until it has ended.
     pub(super) fn stop(mut self) {
-        let id = ProcessId::of(self.child.id()).expect("it runs");
-        id.signal(Signal::TERM).unwrap();
+        // A removed member may have ended already.
+        let _sent = ProcessId::of(self.child.id()).map(|id| id.signal(Signal::TERM));
         self.exit_code();
     }
 
