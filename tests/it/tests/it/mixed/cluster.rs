@@ -46,6 +46,7 @@ impl Mixed {
             self.start(index, program, "new");
         }
         (0..programs.len()).for_each(|index| self.wait_for_health(index));
+        let _decided = self.version();
         self
     }
 
@@ -126,7 +127,12 @@ impl Mixed {
         let peer_url = format!("--peer-urls={}", spec.peer_url());
         let arguments = [&["member", "add", &spec.name, &peer_url], more].concat();
         // Members reject changes until they have been connected for a few seconds.
-        until("the new member to be added", || ctl.run(&arguments));
+        change_members(&ctl, &arguments, "Peer URLs already exists");
+        // The new member may ask any peer for the member list.
+        for other in self.present().filter(|member| member.server.is_some()) {
+            let ctl = self.ctl_with(&[other.spec.client_url()]);
+            until("a member to apply the change", || ctl.run(&["get", "any"]));
+        }
         index
     }
 
@@ -134,8 +140,7 @@ impl Mixed {
     pub(super) fn remove(&mut self, index: usize) {
         let id = self.id(index);
         self.members[index].is_removed = true;
-        let ctl = self.ctl();
-        until("the member to be removed", || ctl.run(&["member", "remove", &id]));
+        change_members(&self.ctl(), &["member", "remove", &id], "member not found");
         self.members[index].server = None;
     }
 
@@ -260,12 +265,17 @@ impl Mixed {
         assert!(hashes.iter().all(|hash| *hash == hashes[0]), "hashes at revision {revision}: {hashes:?}");
     }
 
-    /// Returns the cluster version. All running members must report the same.
+    /// Waits until all running members report the same cluster version, and returns it.
     pub(super) fn version(&self) -> String {
-        let of = |member: &Member| Probe::of(&member.spec).version().unwrap().cluster;
-        let versions: Vec<_> = self.present().filter(|member| member.server.is_some()).map(of).collect();
-        assert!(versions.iter().all(|version| *version == versions[0]), "{versions:?}");
-        versions[0].clone()
+        let of = |member: &Member| Probe::with_timeout(&member.spec, DEADLINE).version().unwrap().cluster;
+        wait_until("one cluster version", DEADLINE, || {
+            let all: Vec<_> = self.present().filter(|member| member.server.is_some()).map(of).collect();
+            // A new cluster has these values until all members have answered the leader.
+            let is_decided = !["not_decided", "3.0.0"].contains(&all[0].as_str());
+            let is_same = all.iter().all(|version| *version == all[0]);
+            if is_decided && is_same { Ok(all[0].clone()) } else { Err(format!("{all:?}")) }
+        })
+        .unwrap()
     }
 }
 
@@ -286,6 +296,16 @@ fn until(what: &str, run: impl Fn() -> etcd_it::Answer) {
     let done = wait_until(what, DEADLINE, || {
         let answer = run();
         if answer.code == Some(0) { Ok(()) } else { Err(answer.stderr) }
+    });
+    done.unwrap();
+}
+
+/// Repeats a membership change until it is made. An attempt can time out and still make it. Then the next attempt fails
+/// with the text `made`.
+fn change_members(ctl: &Ctl, arguments: &[&str], made: &str) {
+    let done = wait_until(&arguments.join(" "), DEADLINE, || {
+        let answer = ctl.run(arguments);
+        if answer.code == Some(0) || answer.stderr.contains(made) { Ok(()) } else { Err(answer.stderr) }
     });
     done.unwrap();
 }
