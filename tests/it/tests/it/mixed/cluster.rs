@@ -103,20 +103,20 @@ impl Mixed {
         self.member_add(&[])
     }
 
-    /// Adds a learner that runs `program`, and waits until it has received the whole log.
+    /// Adds a learner that runs `program`, and waits until it responds.
     pub(super) fn add_learner(&mut self, program: &Path) -> usize {
         let index = self.member_add(&["--learner"]);
         self.start(index, program, "existing");
         let ctl = self.ctl_of(index);
-        until("the learner to have the keys", || ctl.run(&["endpoint", "status"]));
-        let applied = |ctl: &Ctl| ctl.json(&["endpoint", "status"])[0]["Status"]["raftAppliedIndex"].as_u64();
-        let leader = self.ctl_of(0);
-        wait_until("the learner to have the log", DEADLINE, || {
-            let (own, other) = (applied(&ctl), applied(&leader));
-            if own >= other { Ok(()) } else { Err(format!("{own:?} of {other:?}")) }
-        })
-        .unwrap();
+        until("the learner to respond", || ctl.run(&["endpoint", "status"]));
         index
+    }
+
+    /// Promotes a learner with a request to the member `at`, and waits until it serves as a voter.
+    pub(super) fn promote(&self, index: usize, at: usize) {
+        let arguments = ["member", "promote", &self.id(index)];
+        change_members(&self.ctl_of(at), &arguments, "can only promote a learner member\n");
+        until("the new voter to serve", || self.ctl_of(index).run(&["get", "any"]));
     }
 
     fn member_add(&mut self, more: &[&str]) -> usize {
@@ -186,7 +186,9 @@ impl Mixed {
 
     /// Returns the id of a member in the format of `etcdctl`.
     pub(super) fn id(&self, index: usize) -> String {
-        let members = self.ctl().ok(&["member", "list"]);
+        // A learner refuses this request. The oldest member is a voter.
+        let ctl = self.ctl_with(&self.urls()[..1]);
+        let members = until("the member list", || ctl.run(&["member", "list"]));
         let peer_url = self.spec(index).peer_url();
         let line = members.lines().find(|line| line.contains(&peer_url)).expect("a member of the cluster");
         line.split(',').next().unwrap_or_default().to_owned()
@@ -291,13 +293,13 @@ pub(super) fn tls_options(ca: &Path, user: &CertFiles) -> [String; 6] {
     ]
 }
 
-/// Repeats a command until it succeeds.
-fn until(what: &str, run: impl Fn() -> etcd_it::Answer) {
+/// Repeats a command until it succeeds, and returns its output.
+fn until(what: &str, run: impl Fn() -> etcd_it::Answer) -> String {
     let done = wait_until(what, DEADLINE, || {
         let answer = run();
-        if answer.code == Some(0) { Ok(()) } else { Err(answer.stderr) }
+        if answer.code == Some(0) { Ok(answer.stdout) } else { Err(answer.stderr) }
     });
-    done.unwrap();
+    done.unwrap()
 }
 
 /// Repeats a membership change until it is made. An attempt can time out and still make it. Then the next attempt fails

@@ -1,12 +1,14 @@
 //! Requests to members of Go's etcd with a leader of this server, and the other way round.
 
-use etcd_it::{Ctl, peer_etcd, runtime};
+use etcd_it::{Ctl, peer_etcd, runtime, server};
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest};
 use serde_json::{Value, json};
 
+use super::cluster::Mixed;
 use super::led_by_ours;
+use crate::v2::http::send;
 
 fn txn(operations: Vec<Request>) -> TxnRequest {
     let success = operations.into_iter().map(|request| RequestOp { request: Some(request) }).collect();
@@ -24,15 +26,28 @@ fn members_of_go_etcd_support_all_requests_with_a_leader_of_this_server() {
     assert!(ctl.ok(&["lease", "timetolive", lease, "--keys"]).contains("leased"));
     assert!(ctl.ok(&["lease", "keep-alive", "--once", lease]).contains("keepalived"));
     let learner = cluster.add_learner(&go);
-    let id = cluster.id(learner);
-    assert!(
-        ctl.ok(&["member", "promote", &id]).contains("promoted"),
-        "the request was sent to a member of Go's etcd"
-    );
+    cluster.promote(learner, 0);
+    for ctl in cluster.ctl_of_each() {
+        assert!(ctl.ok(&["auth", "status"]).starts_with("Authentication Status: false\n"));
+    }
+    let reply = send("PUT", &format!("{}/v2/keys/a", cluster.spec(1).client_url()), Some("value=1"));
+    assert_eq!(reply.status, 201, "{reply:?}");
     assert_eq!(ctl.ok(&["get", "leased"]), "leased\n1\n");
     let explained = Ctl::ours(&cluster.urls()).run(&["explain"]);
     assert!(explained.stdout.contains("the members run different versions: "), "{explained:?}");
     cluster.assert_equal_hashes(&runtime);
+    cluster.assert_alive();
+}
+
+#[test]
+fn a_follower_of_this_server_forwards_a_promotion_to_go_etcd() {
+    let Some(go) = peer_etcd() else { return };
+    // With the check, the members must be connected for five seconds first.
+    let mut cluster = Mixed::bootstrap(&[&go, &server()], &["--strict-reconfig-check=false".to_owned()]);
+    cluster.make_leader(0);
+    let learner = cluster.add_learner(&server());
+    cluster.promote(learner, 1);
+    cluster.assert_equal_hashes(&runtime());
     cluster.assert_alive();
 }
 
