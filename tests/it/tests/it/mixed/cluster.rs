@@ -151,6 +151,13 @@ impl Mixed {
         let _ended = server.wait();
     }
 
+    /// Stops a member gracefully, starts it again, and waits until it is healthy.
+    pub(super) fn restart(&mut self, index: usize, program: &Path) {
+        self.stop(index);
+        self.start(index, program, "existing");
+        self.wait_for_health(index);
+    }
+
     /// Kills a member.
     pub(super) fn kill(&mut self, index: usize) {
         self.members[index].server = None;

@@ -28,12 +28,12 @@ fn restore(tool: &Path, lone: &Lone, backup: &str, data_dir: &str, more: &[&str]
 fn fill(lone: &Lone, ctl: &Ctl) {
     let urls = [lone.spec.client_url()];
     for (prefix, count, size) in
-        [("empty", 20, 0), ("small", 300, 100), ("page", 50, 4096), ("large", 5, 1_000_000)]
+        [("empty", 20, 0), ("small", 300, 100), ("page", 50, 4096), ("large", 5, 1_500_000)]
     {
         put_many(&runtime(), &urls, prefix, count, size);
     }
     assert_eq!(ctl.ok(&["del", "small/1", "small/2"]), "111\n");
-    assert_eq!(ctl.ok(&["compaction", "100"]), "compacted revision 100\n");
+    assert_eq!(ctl.ok(&["compaction", "--physical", "100"]), "compacted revision 100\n");
 }
 
 #[test]
@@ -82,16 +82,20 @@ fn a_backup_goes_from_each_kind_to_the_other() {
 }
 
 #[test]
-fn a_copied_database_of_go_etcd_is_restored() {
+fn a_database_that_was_copied_from_a_running_go_etcd_is_restored() {
     let Some(go) = peer_etcd() else { return };
     let (runtime, lone) = (runtime(), Lone::new());
     let running = lone.start_program(&go);
     let url = lone.spec.client_url();
-    fill(&lone, &Ctl::with_program(go.with_file_name("etcdctl"), &[&url]));
+    let ctl = Ctl::with_program(go.with_file_name("etcdctl"), &[&url]);
+    fill(&lone, &ctl);
     let hash = runtime.block_on(hash_kv(url.clone(), 0)).unwrap();
-    running.signal(Signal::TERM);
-    let _ended = running.wait();
-    let database = lone.spec.data_dir.join("member/snap/db");
+    // A backup commits the last writes to the file. The pause keeps the file unchanged during the copy.
+    let _saved = ctl.ok(&["snapshot", "save", &lone.scratch.text("unused.db")]);
+    running.signal(Signal::STOP);
+    let database = lone.scratch.join("copy.db");
+    std::fs::copy(lone.spec.data_dir.join("member/snap/db"), &database).unwrap();
+    drop(running);
     let restored = lone.scratch.text("restored");
     restore(&etcdutl(), &lone, database.to_str().unwrap(), &restored, &["--skip-hash-check"]);
     let _smaller = run(&etcdutl(), &["defrag", "--data-dir", &restored]);

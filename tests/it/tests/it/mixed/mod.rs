@@ -44,13 +44,17 @@ fn members_can_be_replaced_in_both_directions_under_load() {
     writers.wait_for_progress(2000);
     let mut old = 0;
     for program in [&ours, &go] {
-        for _ in 0..3 {
+        for round in 0..3 {
             let new = cluster.add(program);
             assert!(
                 cluster.output(new).contains("applied snapshot"),
                 "no snapshot:\n{}",
                 cluster.output(new)
             );
+            if round == 0 {
+                // The database of this member came from the other kind of server.
+                cluster.restart(new, program);
+            }
             // As in `docs/migration.md`, so that the clients do not have to wait for an election.
             cluster.make_leader(new);
             cluster.remove(old);
@@ -76,6 +80,8 @@ fn members_can_be_converted_in_both_directions_under_load() {
     let lease = lease.split(' ').nth(1).unwrap();
     assert_eq!(ctl.ok(&["put", "leased", "1", "--lease", lease]), "OK\n");
     assert_eq!(ctl.ok(&["role", "add", "reader"]), "Role reader created\n");
+    assert_eq!(ctl.ok(&["user", "add", "ann:secret"]), "User ann created\n");
+    let _granted = ctl.ok(&["user", "grant-role", "ann", "reader"]);
     assert_eq!(ctl.ok(&["compaction", "2"]), "compacted revision 2\n");
     let members = ctl.ok(&["member", "list"]);
     let writers = Writers::start(&runtime, cluster.urls());
@@ -92,6 +98,7 @@ fn members_can_be_converted_in_both_directions_under_load() {
             assert_eq!(ctl.ok(&["get", "leased"]), "leased\n1\n");
             assert!(ctl.ok(&["lease", "timetolive", lease, "--keys"]).contains("leased"));
             assert_eq!(ctl.ok(&["role", "list"]), "reader\n");
+            assert_eq!(ctl.ok(&["user", "get", "ann"]), "User: ann\nRoles: reader\n");
             assert_eq!(ctl.ok(&["member", "list"]), members);
         }
     }
