@@ -4,6 +4,7 @@
 mod life;
 mod recovery;
 mod refusals;
+mod under_load;
 
 use etcd_it::{DEADLINE, Server};
 use etcd_proto::etcdserverpb::cluster_client::ClusterClient;

@@ -1,20 +1,22 @@
 //! A cluster whose members run different servers.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use etcd_it::{Ctl, DEADLINE, Ended, Scratch, Server, hash_kv, peer_etcd};
+use etcd_it::{Ctl, DEADLINE, Ended, Scratch, Server, etcdctl, hash_kv, peer_etcd, server};
 use etcd_testkit::{CertFiles, MemberSpec, Probe, ReservedPort, Security, Signal, reserve_ports, wait_until};
 use tokio::runtime::Runtime;
 
 use crate::tls::material::{Material, text};
 
 /// The members in the order in which they were added. Removed members keep their index.
-pub(super) struct Mixed {
-    pub(super) scratch: Scratch,
+pub(crate) struct Mixed {
+    pub(crate) scratch: Scratch,
     members: Vec<Member>,
     flags: Vec<String>,
     /// `None` if the members use no TLS.
     material: Option<Material>,
+    /// The program `etcdctl`; `None` for the one of Go's etcd.
+    etcdctl: Option<PathBuf>,
 }
 
 struct Member {
@@ -27,16 +29,22 @@ struct Member {
 impl Mixed {
     /// Starts a new cluster with one member for each program. All members get `flags`, also those that are
     /// added later.
-    pub(super) fn bootstrap(programs: &[&Path], flags: &[String]) -> Self {
+    pub(crate) fn bootstrap(programs: &[&Path], flags: &[String]) -> Self {
         Self::empty().with_members(programs, flags)
     }
 
     /// Like [`bootstrap`](Self::bootstrap), with TLS on all ports. Clients and members need certificates. The certificate
     /// of [`ctl`](Self::ctl) has the common name `root`.
-    pub(super) fn bootstrap_with_tls(programs: &[&Path], flags: &[String]) -> Self {
+    pub(crate) fn bootstrap_with_tls(programs: &[&Path], flags: &[String]) -> Self {
         let mut cluster = Self::empty();
         cluster.material = Some(Material::new(&cluster.scratch));
         cluster.with_members(programs, flags)
+    }
+
+    /// Starts a new cluster that needs no program of Go's etcd.
+    pub(crate) fn of_this_server(members: usize, flags: &[String]) -> Self {
+        let cluster = Self { etcdctl: Some(etcdctl()), ..Self::empty() };
+        cluster.with_members(&vec![server().as_path(); members], flags)
     }
 
     fn with_members(mut self, programs: &[&Path], flags: &[String]) -> Self {
@@ -51,14 +59,20 @@ impl Mixed {
     }
 
     /// Prepares a new cluster without starting its members.
-    pub(super) fn prepared(members: usize) -> Self {
+    pub(crate) fn prepared(members: usize) -> Self {
         let mut cluster = Self::empty();
         (0..members).for_each(|_| cluster.prepare());
         cluster
     }
 
     fn empty() -> Self {
-        Self { scratch: Scratch::new(), members: Vec::new(), flags: Vec::new(), material: None }
+        Self {
+            scratch: Scratch::new(),
+            members: Vec::new(),
+            flags: Vec::new(),
+            material: None,
+            etcdctl: None,
+        }
     }
 
     fn prepare(&mut self) {
@@ -79,7 +93,7 @@ impl Mixed {
     }
 
     /// Starts a member without waiting for it.
-    pub(super) fn start(&mut self, index: usize, program: &Path, state: &str) {
+    pub(crate) fn start(&mut self, index: usize, program: &Path, state: &str) {
         let specs: Vec<_> = self.present().map(|member| member.spec.clone()).collect();
         let mut arguments = self.spec(index).arguments(&specs, "mixed");
         arguments.push(format!("--initial-cluster-state={state}").into());
@@ -91,7 +105,7 @@ impl Mixed {
     }
 
     /// Adds a member that runs `program`, and waits until it is healthy.
-    pub(super) fn add(&mut self, program: &Path) -> usize {
+    pub(crate) fn add(&mut self, program: &Path) -> usize {
         let index = self.add_to_member_list();
         self.start(index, program, "existing");
         self.wait_for_health(index);
@@ -99,12 +113,12 @@ impl Mixed {
     }
 
     /// Adds a member to the cluster, but does not start it.
-    pub(super) fn add_to_member_list(&mut self) -> usize {
+    pub(crate) fn add_to_member_list(&mut self) -> usize {
         self.member_add(&[])
     }
 
     /// Adds a learner that runs `program`, and waits until it responds.
-    pub(super) fn add_learner(&mut self, program: &Path) -> usize {
+    pub(crate) fn add_learner(&mut self, program: &Path) -> usize {
         let index = self.member_add(&["--learner"]);
         self.start(index, program, "existing");
         let ctl = self.ctl_of(index);
@@ -113,7 +127,7 @@ impl Mixed {
     }
 
     /// Promotes a learner with a request to the member `at`, and waits until it serves as a voter.
-    pub(super) fn promote(&self, index: usize, at: usize) {
+    pub(crate) fn promote(&self, index: usize, at: usize) {
         let arguments = ["member", "promote", &self.id(index)];
         change_members(&self.ctl_of(at), &arguments, "can only promote a learner member\n");
         until("the new voter to serve", || self.ctl_of(index).run(&["get", "any"]));
@@ -137,7 +151,7 @@ impl Mixed {
     }
 
     /// Removes a member, and stops it.
-    pub(super) fn remove(&mut self, index: usize) {
+    pub(crate) fn remove(&mut self, index: usize) {
         let id = self.id(index);
         self.members[index].is_removed = true;
         change_members(&self.ctl(), &["member", "remove", &id], "member not found");
@@ -145,31 +159,31 @@ impl Mixed {
     }
 
     /// Stops a member gracefully.
-    pub(super) fn stop(&mut self, index: usize) {
+    pub(crate) fn stop(&mut self, index: usize) {
         let server = self.members[index].server.take().unwrap();
         server.signal(Signal::TERM);
         let _ended = server.wait();
     }
 
     /// Stops a member gracefully, starts it again, and waits until it is healthy.
-    pub(super) fn restart(&mut self, index: usize, program: &Path) {
+    pub(crate) fn restart(&mut self, index: usize, program: &Path) {
         self.stop(index);
         self.start(index, program, "existing");
         self.wait_for_health(index);
     }
 
     /// Kills a member.
-    pub(super) fn kill(&mut self, index: usize) {
+    pub(crate) fn kill(&mut self, index: usize) {
         self.members[index].server = None;
     }
 
     /// Waits until a member has exited.
-    pub(super) fn wait_for_end(&mut self, index: usize) -> Ended {
+    pub(crate) fn wait_for_end(&mut self, index: usize) -> Ended {
         self.members[index].server.take().unwrap().wait()
     }
 
     /// Checks that no member has exited.
-    pub(super) fn assert_alive(&mut self) {
+    pub(crate) fn assert_alive(&mut self) {
         for member in &mut self.members {
             if let Some(server) = &mut member.server {
                 assert!(server.is_running(), "{} has ended:\n{}", member.spec.name, server.output());
@@ -178,7 +192,7 @@ impl Mixed {
     }
 
     /// Waits until a member is healthy and all others know its name.
-    pub(super) fn wait_for_health(&mut self, index: usize) {
+    pub(crate) fn wait_for_health(&mut self, index: usize) {
         let probe = self.probe(index);
         let server = self.members[index].server.as_mut().unwrap();
         let healthy = wait_until("the member to be healthy", DEADLINE, || {
@@ -192,7 +206,7 @@ impl Mixed {
     }
 
     /// Returns the id of a member in the format of `etcdctl`.
-    pub(super) fn id(&self, index: usize) -> String {
+    pub(crate) fn id(&self, index: usize) -> String {
         // A learner refuses this request. The oldest member is a voter.
         let ctl = self.ctl_with(&self.urls()[..1]);
         let members = until("the member list", || ctl.run(&["member", "list"]));
@@ -202,7 +216,7 @@ impl Mixed {
     }
 
     /// Transfers the leadership to a member.
-    pub(super) fn make_leader(&self, index: usize) {
+    pub(crate) fn make_leader(&self, index: usize) {
         let id = self.id(index);
         let ctl = self.ctl();
         wait_until("the member to lead", DEADLINE, || {
@@ -214,15 +228,15 @@ impl Mixed {
         .unwrap();
     }
 
-    pub(super) fn spec(&self, index: usize) -> &MemberSpec {
+    pub(crate) fn spec(&self, index: usize) -> &MemberSpec {
         &self.members[index].spec
     }
 
-    pub(super) fn probe(&self, index: usize) -> Probe {
+    pub(crate) fn probe(&self, index: usize) -> Probe {
         Probe::with_timeout(self.spec(index), DEADLINE)
     }
 
-    pub(super) fn output(&self, index: usize) -> String {
+    pub(crate) fn output(&self, index: usize) -> String {
         self.members[index].server.as_ref().map(Server::output).unwrap_or_default()
     }
 
@@ -231,28 +245,29 @@ impl Mixed {
     }
 
     /// Returns the client URLs of the running members.
-    pub(super) fn urls(&self) -> Vec<String> {
+    pub(crate) fn urls(&self) -> Vec<String> {
         let running = self.present().filter(|member| member.server.is_some());
         running.map(|member| member.spec.client_url()).collect()
     }
 
-    /// Returns Go's `etcdctl` with the endpoints of all running members.
-    pub(super) fn ctl(&self) -> Ctl {
+    /// Returns `etcdctl` with the endpoints of all running members.
+    pub(crate) fn ctl(&self) -> Ctl {
         self.ctl_with(&self.urls())
     }
 
-    /// Returns Go's `etcdctl` with the endpoint of one member.
-    pub(super) fn ctl_of(&self, index: usize) -> Ctl {
+    /// Returns `etcdctl` with the endpoint of one member.
+    pub(crate) fn ctl_of(&self, index: usize) -> Ctl {
         self.ctl_with(&[self.spec(index).client_url()])
     }
 
-    /// Returns Go's `etcdctl` for each running member, with the endpoint of only this one.
-    pub(super) fn ctl_of_each(&self) -> Vec<Ctl> {
+    /// Returns `etcdctl` for each running member, with the endpoint of only this one.
+    pub(crate) fn ctl_of_each(&self) -> Vec<Ctl> {
         self.urls().into_iter().map(|url| self.ctl_with(&[url])).collect()
     }
 
     fn ctl_with(&self, urls: &[String]) -> Ctl {
-        let ctl = Ctl::with_program(peer_etcd().unwrap().with_file_name("etcdctl"), urls);
+        let program = self.etcdctl.clone().unwrap_or_else(|| peer_etcd().unwrap().with_file_name("etcdctl"));
+        let ctl = Ctl::with_program(program, urls);
         match &self.spec(0).security {
             Security::Files(files) => ctl.with_options(&tls_options(&files.client_ca, &files.user)),
             Security::Plain | Security::Auto => ctl,
@@ -261,7 +276,7 @@ impl Mixed {
 
     /// Checks that all running members have the same keys at the same revision. Clients can write at the same
     /// time.
-    pub(super) fn assert_equal_hashes(&self, runtime: &Runtime) {
+    pub(crate) fn assert_equal_hashes(&self, runtime: &Runtime) {
         let urls = self.urls();
         let ask = |url: &str, revision| runtime.block_on(hash_kv(url.to_owned(), revision));
         let revision =
@@ -275,7 +290,7 @@ impl Mixed {
     }
 
     /// Waits until all running members report the same cluster version, and returns it.
-    pub(super) fn version(&self) -> String {
+    pub(crate) fn version(&self) -> String {
         let of = |member: &Member| Probe::with_timeout(&member.spec, DEADLINE).version().unwrap().cluster;
         wait_until("one cluster version", DEADLINE, || {
             let all: Vec<_> = self.present().filter(|member| member.server.is_some()).map(of).collect();
@@ -289,7 +304,7 @@ impl Mixed {
 }
 
 /// Returns the options of `etcdctl` to use a certificate.
-pub(super) fn tls_options(ca: &Path, user: &CertFiles) -> [String; 6] {
+pub(crate) fn tls_options(ca: &Path, user: &CertFiles) -> [String; 6] {
     [
         "--cacert".to_owned(),
         text(ca),

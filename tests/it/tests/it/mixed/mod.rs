@@ -15,8 +15,8 @@ use etcd_testkit::wait_until;
 
 use crate::kill9::assert_nothing_lost;
 use crate::load::put_many;
-use cluster::Mixed;
-use writers::Writers;
+pub(crate) use cluster::Mixed;
+pub(crate) use writers::Writers;
 
 /// Returns flags to keep only a few log entries, so that new members need a snapshot. The name of the second flag has
 /// changed in etcd 3.6.
