@@ -1,9 +1,11 @@
 //! A full database, and how it gets free space again.
 
+use std::process::Command;
+
 use etcd_client::{
     AlarmAction, AlarmOptions, AlarmType, Client, CompactionOptions, DeleteOptions, Error, Txn, TxnOp,
 };
-use etcd_it::{Ctl, cluster, is_go_3_4, runtime, start};
+use etcd_it::{Ctl, cluster, etcdctl, is_go_3_4, runtime, start};
 use tonic::Code;
 
 const NO_SPACE: &str = "etcdserver: mvcc: database space exceeded";
@@ -99,6 +101,28 @@ fn a_full_database_accepts_only_requests_that_need_no_space() {
         let mut client = Client::connect([&urls[0]], None).await.unwrap();
         client.put("x", "1", None).await.unwrap();
     });
+}
+
+#[test]
+fn the_compaction_of_the_recovery_guide_clears_the_alarm() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: automatic clearing of an alarm: Go's etcd does not have it");
+        return;
+    }
+    let mut cluster = start(cluster(1).argument(format!("--quota-backend-bytes={QUOTA}")));
+    let (runtime, url) = (runtime(), cluster.client_urls().remove(0));
+    let mut client = runtime.block_on(Client::connect([&url], None)).unwrap();
+    runtime.block_on(fill(&mut client));
+    let guide = include_str!("../../../../../docs/recovery.md");
+    let line = guide.lines().find(|line| line.starts_with("etcdctl compaction ")).unwrap();
+    let ctl = format!(r#""$0" --endpoints={url} --dial-timeout=30s --command-timeout=30s"#);
+    let output =
+        Command::new("sh").args(["-c", &line.replace("etcdctl", &ctl)]).arg(etcdctl()).output().unwrap();
+    assert!(output.stdout.starts_with(b"compacted revision "), "{output:?}");
+    let written = cluster.wait("space for a large value", |_| {
+        runtime.block_on(client.put("big", vec![7; 1 << 20], None)).map_err(|error| error.to_string())
+    });
+    written.unwrap();
 }
 
 /// The quota of etcd's own tests: 13 pages.

@@ -1,7 +1,7 @@
 //! Recovery after members have lost their data, as in `docs/recovery.md`.
 
 use etcd_client::Client;
-use etcd_it::{cluster, start};
+use etcd_it::{cluster, is_go_3_4, start};
 use etcd_testkit::MemberSpec;
 
 use super::{Cluster, join};
@@ -50,6 +50,14 @@ fn one_member_is_left_of_three() {
     let mut first = join(&hosts, 0, &[2]);
     hosts.wait_for_health(0, &mut first);
     assert_eq!(read(&hosts.specs[0], "after"), "too");
+
+    // The next start has no flag. It keeps the new member, and does not bring back the old ones.
+    let members = hosts.members(2);
+    drop(left);
+    let mut left = hosts.start(2, &[&initial]);
+    hosts.wait_for_health(2, &mut left);
+    assert_eq!(read(&hosts.specs[2], "after"), "too");
+    assert_eq!(hosts.members(2), members);
 }
 
 /// One member has lost its data. It is removed, and joins again as a new member with the same URLs.
@@ -66,6 +74,8 @@ fn a_member_without_its_data_is_replaced() {
     at_first.remove(gone);
     let new = at_first.add(&specs[1], false);
     assert_ne!(new, gone);
+    // The new member may ask this peer for the member list. After a read, the peer has applied the change.
+    assert_eq!(read(&specs[2], "k"), "v");
 
     let scratch = etcd_it::Scratch::new();
     let mut arguments = specs[1].arguments(&specs, "etcd-testkit");
@@ -79,4 +89,58 @@ fn a_member_without_its_data_is_replaced() {
     });
     joined.unwrap();
     assert_eq!(read(&specs[1], "k"), "v");
+}
+
+#[test]
+fn a_member_stops_if_its_disk_is_full_and_starts_again() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: a full disk: etcd 3.4 was built without failpoints");
+        return;
+    }
+    let mut members = start(cluster(1));
+    let spec = members.member(0).spec().clone();
+    write(&spec, "before", "kept");
+    // A write of the member itself can end it before it responds.
+    let set = members.member(0).failpoints().set("walBeforeSync", r#"return("no space left")"#);
+    let put = etcd_it::runtime()
+        .block_on(async { Client::connect([spec.client_url()], None).await?.put("k", "v", None).await });
+    assert!(put.is_err(), "a write that is not durable was acknowledged; failpoint: {set:?}");
+    assert_eq!(members.wait_for_end(0).unwrap().code(), Some(1));
+    let log = std::fs::read_to_string(members.member(0).log()).unwrap();
+    assert!(log.lines().any(|line| line.starts_with("etcd: ") && line.contains("no space left")), "{log}");
+
+    members.start(0).unwrap();
+    members.wait_for_health(0).unwrap();
+    assert_eq!(read(&spec, "before"), "kept");
+    write(&spec, "after", "too");
+}
+
+/// A member runs with the data of a stopped peer, and so with its id. Then both start with their own data.
+#[test]
+fn a_member_that_had_the_data_of_a_peer_starts_with_its_own() {
+    let mut members = start(cluster(3));
+    members.wait_for_names();
+    let specs: Vec<MemberSpec> = members.members().iter().map(|member| member.spec().clone()).collect();
+    write(&specs[0], "k", "v");
+    let before = members.member(0).probe().members().unwrap();
+    for index in [1, 2] {
+        members.stop(index).unwrap();
+    }
+    let scratch = etcd_it::Scratch::new();
+    let wrong = MemberSpec { data_dir: specs[2].data_dir.clone(), ..specs[1].clone() };
+    let mut server = etcd_it::Server::start(&scratch, wrong.arguments(&specs, "etcd-testkit"));
+    server.wait_for_output("ready to serve client requests");
+    drop(server);
+
+    for index in [1, 2] {
+        members.start(index).unwrap();
+    }
+    (0..3).for_each(|index| members.wait_for_health(index).unwrap());
+    let restored =
+        members.wait("the old names and client URLs", |members| match members[0].probe().members() {
+            Ok(now) if now == before => Ok(()),
+            other => Err(format!("{other:?}")),
+        });
+    restored.unwrap();
+    assert_eq!(members.equal_hashes(&etcd_it::runtime()).0, 2, "the revision of the only write");
 }
