@@ -1,6 +1,7 @@
 //! Adding, promoting, updating and removing members over gRPC. `etcdctl::script` tests the member commands of
 //! `etcdctl`.
 
+mod json;
 mod life;
 mod recovery;
 mod refusals;
