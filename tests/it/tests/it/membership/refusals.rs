@@ -1,7 +1,8 @@
 //! Invalid membership changes are refused with etcd's codes and texts.
 
-use etcd_it::is_go_3_4;
+use etcd_it::{DEADLINE, Scratch, Server, TestCluster, cluster, is_go_3_4, start};
 use etcd_proto::etcdserverpb::{MemberAddRequest, MemberPromoteRequest, MemberRemoveRequest};
+use etcd_testkit::wait_until;
 use tonic::{Code, Status};
 
 use super::Cluster;
@@ -73,4 +74,65 @@ fn the_number_of_learners_is_limited() {
         let text = "etcdserver: too many learner members in cluster".to_owned();
         assert_eq!(found, (Code::FailedPrecondition, text), "{flags:?}");
     }
+}
+
+fn id_of(members: &TestCluster, index: usize) -> u64 {
+    let metrics = members.member(index).probe().metrics().unwrap();
+    u64::from_str_radix(metrics.server_id().unwrap(), 16).unwrap()
+}
+
+#[test]
+fn changes_that_endanger_the_quorum_are_refused() {
+    let mut members = start(cluster(3));
+    members.wait_for_names();
+    let specs: Vec<_> = members.members().iter().map(|member| member.spec().clone()).collect();
+    let leader = members.wait_for_leader().unwrap();
+    let (running, lost) = ((leader + 1) % 3, (leader + 2) % 3);
+    let (running_id, lost_id) = (id_of(&members, running), id_of(&members, lost));
+    let mut at = Cluster::at(specs[leader].client_url());
+    // This request never changes the members, because its URL is in use. The quorum is checked first.
+    let add = |at: &Cluster, is_learner| {
+        let request = MemberAddRequest { peer_ur_ls: vec![specs[leader].peer_url()], is_learner };
+        seen(at.runtime.block_on(at.client.clone().member_add(request)))
+    };
+    let wait_for = |text: &str| {
+        let refused = wait_until(text, DEADLINE, || {
+            let (_, found) = add(&at, false);
+            if found == text { Ok(()) } else { Err(found) }
+        });
+        refused.unwrap();
+    };
+    let unhealthy = (Code::Unavailable, "etcdserver: unhealthy cluster".to_owned());
+    wait_for("etcdserver: Peer URLs already exists");
+    members.kill(lost).unwrap();
+    wait_for(&unhealthy.1);
+    let removed = at.runtime.block_on(at.client.member_remove(MemberRemoveRequest { id: running_id }));
+    assert_eq!(seen(removed), unhealthy);
+
+    // The lost member can be removed. It cannot join until it is added again.
+    at.remove(lost_id);
+    Cluster::at(specs[running].client_url()).members(true);
+    members.wipe(lost).unwrap();
+    let mut arguments = specs[lost].arguments(&specs, "etcd-testkit");
+    arguments.push("--initial-cluster-state=existing".into());
+    let scratch = Scratch::new();
+    let ended = Server::start(&scratch, arguments).wait();
+    assert!(ended.code == Some(1) && ended.stderr.contains("member count is unequal"), "{ended:?}");
+
+    // A member that has not started yet prevents the next addition.
+    at.add(&specs[lost], false);
+    assert_eq!(add(&at, true), unhealthy);
+    assert_eq!(add(&at, false).1, "etcdserver: re-configuration failed due to not enough started members");
+}
+
+#[test]
+fn the_quorum_is_not_protected_without_the_strict_check() {
+    let mut members = start(cluster(3).argument("--strict-reconfig-check=false"));
+    let leader = members.wait_for_leader().unwrap();
+    let running_id = id_of(&members, (leader + 1) % 3);
+    members.kill((leader + 2) % 3).unwrap();
+    let mut at = Cluster::at(members.member(leader).spec().client_url());
+    let learner = Lone::new();
+    at.add(&learner.spec, true);
+    assert!(at.remove(running_id).iter().all(|member| member.id != running_id));
 }
