@@ -10,6 +10,7 @@ mod metrics;
 mod pings;
 mod profiles;
 mod signals;
+mod system;
 mod traces;
 mod unix;
 mod watchdog;
