@@ -1,5 +1,7 @@
 //! Members in one process with real threads, logs in memory, and a network of handles.
 
+mod priority;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, RwLock};
