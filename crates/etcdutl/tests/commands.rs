@@ -1,4 +1,4 @@
-//! Tests of the program with a backup of etcd 3.5.30. The expected output is that of Go's tools.
+//! Tests of the program with files of etcd 3.5 to 3.7. The expected output is that of Go's tools.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
 use std::fs;
@@ -6,6 +6,7 @@ use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures");
 const BACKUP: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/etcd-3.5.30.db");
 
 /// The status of the backup and the hash of its keys, as printed by Go's etcdutl 3.6 and etcd 3.5.
@@ -110,6 +111,37 @@ fn a_restored_member_has_the_keys_of_the_backup() {
     check_error(&arguments, 1, "snapshot missing hash but --skip-hash-check=false");
     ok(&[&arguments[..], &["--skip-hash-check"]].concat());
     assert_eq!(ok(&["hashkv", text(&database(&again))]), HASH);
+}
+
+#[test]
+fn backups_of_later_versions_are_restored() {
+    for (name, status, hash) in [
+        ("etcd-3.6.db", "4b6d43e, 6, 2, 20 kB, 3.6.0\n", "2450235489, 6, 3\n"),
+        ("etcd-3.7.db", "c70f26fb, 152, 151, 37 kB, 3.7.0\n", "2927973854, 152, -1\n"),
+    ] {
+        let (backup, data_dir) = (format!("{FIXTURES}/{name}"), tempfile::tempdir().unwrap());
+        assert_eq!(ok(&["snapshot", "status", &backup]), status);
+        ok(&["snapshot", "restore", &backup, "--data-dir", text(data_dir.path())]);
+        assert_eq!(ok(&["hashkv", text(&database(data_dir.path()))]), hash);
+    }
+}
+
+/// The fixture lacks most of the zeros at the end of its log and its database.
+#[test]
+fn a_member_of_etcd_3_7_is_converted_and_converted_back() {
+    let directory = tempfile::tempdir().unwrap();
+    let (fixture, data_dir) = (Path::new(FIXTURES).join("etcd-3.7"), directory.path());
+    for file in tree(&fixture).iter().filter(|path| path.is_file()) {
+        let copy = data_dir.join(file.strip_prefix(&fixture).unwrap());
+        fs::create_dir_all(copy.parent().unwrap()).unwrap();
+        fs::copy(file, copy).unwrap();
+    }
+    let file = database(data_dir);
+    assert_eq!(ok(&["snapshot", "status", text(&file)]), "20de2e35, 154, 153, 49 kB, 3.7.0\n");
+    for to in ["--to=rust", "--to=go"] {
+        ok(&["convert", to, "--data-dir", text(data_dir)]);
+        assert_eq!(ok(&["hashkv", text(&file)]), "1824720010, 154, 20\n", "{to}");
+    }
 }
 
 #[test]
