@@ -13,7 +13,7 @@ use etcd_proto::etcdserverpb::{
     Member, MemberAddRequest, MemberAddResponse, MemberListRequest, MemberPromoteRequest,
     MemberRemoveRequest, MemberUpdateRequest,
 };
-use etcd_testkit::{MemberSpec, initial_cluster, wait_until};
+use etcd_testkit::{MemberSpec, Probe, initial_cluster, wait_until};
 use tokio::runtime::Runtime;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
@@ -88,6 +88,15 @@ fn temporary(status: &Status) -> String {
 /// Starts a member that was added to a cluster with the members `others`.
 pub(crate) fn join(hosts: &Hosts, index: usize, others: &[usize]) -> Server {
     let mut members: Vec<_> = others.iter().map(|other| hosts.specs[*other].clone()).collect();
+    // The new member may ask any peer for the member list.
+    for peer in &members {
+        let applied =
+            wait_until("a peer to apply the addition", DEADLINE, || match Probe::of(peer).members() {
+                Ok(known) if known.len() > others.len() => Ok(()),
+                other => Err(format!("{other:?}")),
+            });
+        applied.unwrap();
+    }
     members.push(hosts.specs[index].clone());
     let initial = format!("--initial-cluster={}", initial_cluster(&members));
     hosts.start(index, &[&initial, "--initial-cluster-state=existing"])
