@@ -34,7 +34,8 @@ fn members_of_go_etcd_support_all_requests_with_a_leader_of_this_server() {
     assert_eq!(reply.status, 201, "{reply:?}");
     assert_eq!(ctl.ok(&["get", "leased"]), "leased\n1\n");
     let explained = Ctl::ours(&cluster.urls()).run(&["explain"]);
-    assert!(explained.stdout.contains("the members run different versions: "), "{explained:?}");
+    let is_older = cluster.version() != "3.7.0";
+    assert_eq!(explained.stdout.contains("the members run different versions: "), is_older, "{explained:?}");
     cluster.assert_equal_hashes(&runtime);
     cluster.assert_alive();
 }
