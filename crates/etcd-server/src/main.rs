@@ -1,22 +1,20 @@
 //! The `etcd` binary: parses the command line, sets up logging, runs a member, and handles signals.
 #![expect(clippy::print_stderr, reason = "a command-line program")]
 
+mod allocator;
+
 use std::ffi::OsString;
 use std::io::{ErrorKind, Write as _};
 use std::process::ExitCode;
 
 use etcd_config::help::Versions;
 use etcd_config::{Config, Failure, Invocation, LogFormat, LogLevel, Notice, help};
-use etcd_server::heap::{self, Recorded};
+use etcd_server::heap;
 use etcd_server::logging::{self, Format, LogError, Output, Rotation};
 use etcd_server::{API_VERSION, Ended, Member, cores, default_host, log_settings, profile_routes};
-use mimalloc::MiMalloc;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing::level_filters::LevelFilter;
 use tracing::{error, info, warn};
-
-#[global_allocator]
-static ALLOCATOR: Recorded<MiMalloc> = Recorded::new(MiMalloc);
 
 /// The number of cores per thread of the main runtime, which serves peers and periodic tasks. Clients have threads of
 /// their own. There are few peers and their messages are batched, so more threads would only wake each other.
@@ -115,6 +113,11 @@ fn run(mut config: Config, notices: &[Notice]) -> ExitCode {
     let host = default_host();
     if let Some(host) = config.update_default_cluster_from_name(host.as_deref()) {
         info!(host, "detected default host for advertise");
+    }
+    if let Err(error) =
+        std::thread::Builder::new().name("memory".into()).spawn(allocator::return_unused_memory)
+    {
+        warn!(%error, "cannot start the thread that returns unused memory");
     }
     let threads = cores().div_ceil(CORES_A_THREAD).min(MAX_THREADS);
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build();
