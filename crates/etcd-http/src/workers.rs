@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
-use rustix::process::setpriority_process;
 use tokio::runtime;
 use tokio::sync::mpsc;
 
+use crate::priority::lower_priority;
 use crate::wake_ups;
 
 /// A worker thread could not be started.
@@ -19,17 +19,6 @@ use crate::wake_ups;
 pub struct StartError {
     worker: usize,
     source: io::Error,
-}
-
-/// The nice value of threads for work that takes long, such as large responses and checks of passwords. A few clients that
-/// ask for such work all the time would otherwise slow down all others on a busy machine.
-const BLOCKING_NICE: i32 = 10;
-
-/// Lowers the priority of the current thread, for work that takes long. It cannot be raised again.
-pub fn lower_priority() {
-    if let Err(error) = setpriority_process(None, BLOCKING_NICE) {
-        tracing::debug!(%error, "cannot lower the priority of a thread");
-    }
 }
 
 type Job = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -134,6 +123,7 @@ mod tests {
     use tokio::sync::oneshot;
 
     use super::*;
+    use crate::priority::BLOCKING_NICE;
 
     #[tokio::test]
     async fn only_blocking_work_has_a_low_priority() {
