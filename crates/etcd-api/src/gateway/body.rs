@@ -1,11 +1,15 @@
 //! The JSON values in the body of a request.
 
 use bytes::{Bytes, BytesMut};
+use tokio::task::yield_now;
 use tonic::{Code, Status};
 
 use super::scan::Scanner;
 use crate::api::Gate;
 use crate::body::RequestBody;
+
+/// The number of bytes that are scanned before other connections of the thread run. This takes about 0.1 ms.
+const SCANNED_AT_ONCE: usize = 16 << 10;
 
 /// Reads the values one after another. Each byte is scanned only once.
 pub(super) struct Values {
@@ -35,14 +39,19 @@ impl Values {
     /// [`Gate::next`].
     pub(super) async fn next(&mut self, mistake: Code) -> Result<Option<Bytes>, Status> {
         loop {
-            let found = self.scanner.feed(&self.buffer[self.scanned..]);
+            let end = self.buffer.len().min(self.scanned + SCANNED_AT_ONCE);
+            let found = self.scanner.feed(&self.buffer[self.scanned..end]);
             if let Some(used) = found.map_err(|wrong| Status::new(mistake, wrong.0))? {
                 return Ok(Some(self.take(self.scanned + used)));
             }
-            self.scanned = self.buffer.len();
+            self.scanned = end;
             if self.scanned > self.limit {
                 let limit = self.limit;
                 return Err(Status::resource_exhausted(format!("a JSON value is larger than {limit} bytes")));
+            }
+            if end < self.buffer.len() {
+                yield_now().await;
+                continue;
             }
             match self.gate.next(&mut self.body, self.buffer.len()).await? {
                 Some(data) => self.buffer.extend_from_slice(&data),
