@@ -165,6 +165,10 @@ async fn write(addresses: &[String], rate: u64, ended: &AtomicBool) -> anyhow::R
             }
         }
     }
+    // The last puts are still on their way. Only lost ones count as unanswered.
+    while let Ok(Some(put)) = tokio::time::timeout(AROUND, waiting.join_next()).await {
+        puts.failed += usize::from(put?.is_err());
+    }
     puts.unanswered = waiting.len();
     Ok(puts)
 }
