@@ -99,7 +99,8 @@ fn slow_members_are_named() {
     // It applies nothing until the end of the test.
     failpoints.set("beforeApplyOneEntryNormal", "sleep(3600000)").unwrap();
     put_many(&runtime(), &cluster.client_urls()[leader..=leader], "k", 6000, 10);
-    let (code, problems) = explain(&ctl(&cluster), &["--command-timeout=3s"]);
+    let ctl = Ctl::ours(&cluster.client_urls()[slow..=slow]);
+    let (code, problems) = explain(&ctl, &["--command-timeout=3s"]);
     let is_lag = |text: &String| text.starts_with(&name) && text.ends_with(" entries behind");
     assert!(code == Some(1) && problems.iter().any(is_lag), "{code:?} {problems:?}");
 }

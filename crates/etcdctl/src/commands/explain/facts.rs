@@ -140,6 +140,8 @@ impl Survey {
             self.client.call(&calls::ALARM, AlarmRequest::default())
         );
         let no_quorum = match read {
+            // The given endpoint may only be behind the others.
+            _ if answers.iter().any(|(asked, _)| asked.read.is_some()) => None,
             // A permission error does not show that there is no quorum.
             Err(error) if !is_refused(&error) => Some(error.to_string()),
             _ => None,
