@@ -1,5 +1,6 @@
 //! Stores databases that other members send.
 
+use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 use std::time::Duration;
@@ -53,9 +54,7 @@ pub fn receive(
 /// Converts the database of a member of Go's etcd. Returns the duration of the sync.
 fn import(path: &Path, metadata: &SnapshotMetadata, reader: &mut dyn Read) -> Result<Duration, CopyError> {
     let directory = path.parent().unwrap_or_else(|| Path::new("."));
-    let mut file = tempfile::tempfile_in(directory).map_err(CopyError::Spool)?;
-    io::copy(reader, &mut file).map_err(CopyError::Spool)?;
-    let database = Database::open(file)?;
+    let database = Database::open(spool(directory, reader).map_err(CopyError::Spool)?)?;
     let applied = database.get_number(Bucket::META, CONSISTENT_INDEX)?.unwrap_or_default();
     if applied > metadata.index {
         return Err(CopyError::Ahead { applied, index: metadata.index });
@@ -64,6 +63,19 @@ fn import(path: &Path, metadata: &SnapshotMetadata, reader: &mut dyn Read) -> Re
     content.put(records::term(metadata.term));
     content.put(records::conf_state(&metadata.conf_state.clone().unwrap_or_default()));
     content.write_database(path, metadata.index, Syncs::InSteps)
+}
+
+/// Copies all bytes to a file without a name.
+///
+/// The file need not be durable. It is synced in steps because the kernel would otherwise write all of it at once, and
+/// everything else on the disk would wait.
+fn spool(directory: &Path, reader: &mut dyn Read) -> io::Result<File> {
+    const STEP: u64 = 256 << 10;
+    let mut file = tempfile::tempfile_in(directory)?;
+    while io::copy(&mut reader.take(STEP), &mut file)? == STEP {
+        file.sync_data()?;
+    }
+    Ok(file)
 }
 
 /// Counts the bytes that are read.
