@@ -23,7 +23,7 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use bytes::{BufMut as _, Bytes};
-use etcd_http::Client;
+use etcd_http::{Client, long_work};
 use etcd_proto::schema::{METHODS, Method};
 use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{HeaderMap, Request, Response, StatusCode, Version};
@@ -124,7 +124,7 @@ impl Gateway {
         let frame = if json.len() > CONVERTED_AT_ONCE {
             let method = self.method;
             let convert = move || frame(method, &json, Code::InvalidArgument);
-            let converted = tokio::task::spawn_blocking(convert).await;
+            let converted = tokio::task::spawn_blocking(|| long_work(convert)).await;
             converted.map_err(|_| Status::internal("the request cannot be converted"))??
         } else {
             frame(self.method, &json, Code::InvalidArgument)?
