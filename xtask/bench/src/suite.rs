@@ -2,14 +2,19 @@
 
 use crate::compare::{self, Comparison};
 use crate::load::{Kind, Load};
-use crate::options::Suite;
+use crate::options::{Spread, Suite};
 use crate::report;
 
 /// Runs all loads and prints the page.
 pub(crate) fn run(options: &Suite) -> anyhow::Result<()> {
     let mut comparisons = Vec::new();
     for load in loads(options.total) {
-        comparisons.push(compare::measure(&load, &options.run)?);
+        // A single client must not use the leader of one cluster and a follower of the other.
+        let mut run = options.run.clone();
+        if load.connections == 1 && run.target == Spread::All {
+            run.target = Spread::Leader;
+        }
+        comparisons.push(compare::measure(&load, &run)?);
     }
     print!("{}", page(&comparisons, &command(std::env::args().skip(1))));
     compare::write_json(&options.run, &comparisons)
