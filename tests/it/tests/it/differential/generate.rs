@@ -257,7 +257,8 @@ impl Generator {
 
 fn add(random: &mut StdRng) -> pb::AuthUserAddRequest {
     let name = if random.random_bool(0.05) { "" } else { USERS.choose(random).unwrap() };
-    let no_password = random.random_bool(0.1);
+    // The test must be able to log in as root.
+    let no_password = random.random_bool(0.1) && name != "root";
     pb::AuthUserAddRequest {
         name: name.to_owned(),
         password: if no_password { String::new() } else { (*PASSWORDS.choose(random).unwrap()).to_owned() },

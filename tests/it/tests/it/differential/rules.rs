@@ -18,6 +18,7 @@ const INVALID_SORT: (Code, &str) = (Code::InvalidArgument, "etcdserver: invalid 
 const DENIED: (Code, &str) = (Code::PermissionDenied, "etcdserver: permission denied");
 const NO_NAME: (Code, &str) = (Code::InvalidArgument, "etcdserver: user name is empty");
 const NO_KEY: &str = "etcdserver: key not found";
+const TOO_LARGE: &str = "etcdserver: request is too large";
 const NO_LEASE: &str = "etcdserver: requested lease not found";
 const FUTURE: &str = "etcdserver: mvcc: required revision is a future revision";
 const COMPACTED: &str = "etcdserver: mvcc: required revision has been compacted";
@@ -37,6 +38,9 @@ pub(super) fn is_refused_since(actor: Actor, call: &Call, ours: &Outcome) -> Res
         } else {
             Err("the sort options are valid".to_owned())
         };
+    }
+    if text == NO_KEY && matches!(call, Call::Txn(txn) if stops_go(&txn.success) || stops_go(&txn.failure)) {
+        return Ok(true);
     }
     if let Call::RoleGrant(request) = call {
         let no_range = |perm: &Permission| {
@@ -98,26 +102,45 @@ pub(super) fn login(theirs: Result<(), (Code, String)>) -> Result<(), (Code, Str
 
 /// Returns the sort order and target of every range in a call.
 fn sorts(call: &Call) -> Vec<(i32, i32)> {
-    fn within(ops: &[pb::RequestOp], found: &mut Vec<(i32, i32)>) {
-        for op in ops {
-            match &op.request {
-                Some(Request::RequestRange(range)) => found.push((range.sort_order, range.sort_target)),
-                Some(Request::RequestTxn(txn)) => both(txn, found),
-                _ => {}
-            }
-        }
-    }
-    fn both(txn: &pb::TxnRequest, found: &mut Vec<(i32, i32)>) {
-        within(&txn.success, found);
-        within(&txn.failure, found);
-    }
-    let mut found = Vec::new();
+    let sort = |range: &pb::RangeRequest| (range.sort_order, range.sort_target);
+    let of_operation = |operation: &Request| match operation {
+        Request::RequestRange(range) => Some(sort(range)),
+        _ => None,
+    };
     match call {
-        Call::Range(range) => found.push((range.sort_order, range.sort_target)),
-        Call::Txn(txn) => both(txn, &mut found),
-        _ => {}
+        Call::Range(range) => vec![sort(range)],
+        Call::Txn(txn) => [&txn.success, &txn.failure]
+            .into_iter()
+            .flat_map(|branch| operations(branch))
+            .filter_map(of_operation)
+            .collect(),
+        _ => Vec::new(),
     }
-    found
+}
+
+/// Returns the operations of a branch in order, with both branches of nested transactions.
+fn operations(branch: &[pb::RequestOp]) -> Vec<&Request> {
+    let all = branch.iter().filter_map(|op| op.request.as_ref()).flat_map(|operation| match operation {
+        Request::RequestTxn(txn) => [operations(&txn.success), operations(&txn.failure)].concat(),
+        other => vec![other],
+    });
+    all.collect()
+}
+
+/// Returns whether a put keeps the value or lease of a key after a delete up to the last key. Go's etcd stops if it runs
+/// such a branch, so this server refuses the transaction.
+fn stops_go(branch: &[pb::RequestOp]) -> bool {
+    let mut deleted_from = Vec::new();
+    operations(branch).into_iter().any(|operation| match operation {
+        Request::RequestDeleteRange(delete) if delete.range_end == "\0" => {
+            deleted_from.push(&delete.key);
+            false
+        }
+        Request::RequestPut(put) => {
+            (put.ignore_value || put.ignore_lease) && deleted_from.iter().any(|from| put.key >= **from)
+        }
+        _ => false,
+    })
 }
 
 /// Returns the response of etcd 3.4, changed to that of later versions.
@@ -141,6 +164,12 @@ pub(super) fn later(call: &Call, ours: &Outcome, mut theirs: Outcome) -> Outcome
         (Call::Txn(_), Err((_, text))) if [NO_KEY, NO_LEASE].contains(&text.as_str()) => {
             if matches!(ours, Err((_, text)) if [NO_KEY, NO_LEASE, COMPACTED, FUTURE].contains(&text.as_str()))
             {
+                return ours.clone();
+            }
+        }
+        // This server checks the permissions for ranges before it proposes, and so before the size of the entry.
+        (Call::Txn(_), Err((_, text))) if text == TOO_LARGE => {
+            if matches!(ours, Err((_, text)) if text == DENIED.1) {
                 return ours.clone();
             }
         }
@@ -176,10 +205,10 @@ fn without_leases_within(asked: &pb::TxnRequest, theirs: &mut pb::TxnResponse) {
 }
 
 /// Returns whether 3.4 ignores parts of the transaction that need permissions: nested transactions, and
-/// previous values of puts.
+/// the previous values and the leases of puts.
 fn needs_more_since(txn: &pb::TxnRequest) -> bool {
     txn.success.iter().chain(&txn.failure).any(|op| match &op.request {
-        Some(Request::RequestPut(put)) => put.prev_kv,
+        Some(Request::RequestPut(put)) => put.prev_kv || put.lease != 0,
         Some(Request::RequestTxn(_)) => true,
         _ => false,
     })

@@ -186,10 +186,8 @@ impl Watching {
             if !canceled[0].canceled || canceled[0].compact_revision != self.compacted {
                 return Err(format!("compacted to {}, and: {canceled:?}", self.compacted));
             }
-            // In Go's etcd, the id stays in use until the watcher is canceled, even after it has ended.
-            let cancel = WatchCancelRequest { watch_id: canceled[0].watch_id };
-            self.ask_one(rules::THEIRS, slot, RequestUnion::CancelRequest(cancel)).await;
-            self.next(rules::THEIRS, slot).await?;
+            // The id stays in use until the watcher is canceled, even after it has ended.
+            self.cancel(slot, canceled[0].watch_id).await?;
             return Ok(false);
         }
         let mut watcher = Watcher {
