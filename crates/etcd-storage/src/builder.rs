@@ -14,7 +14,7 @@ use crate::storage::sync_parent;
 use crate::{Bucket, BuildError};
 
 /// Number of bytes that are collected before they are written to the database.
-const BATCH_BYTES: usize = 8 << 20;
+const BATCH_BYTES: usize = 4 << 20;
 
 /// Number of rows that are collected before they are written to the database.
 const BATCH_ROWS: usize = 50_000;
@@ -22,8 +22,8 @@ const BATCH_ROWS: usize = 50_000;
 /// Maximum pause after such a batch. The pause is as long as the batch took, because the log needs the disk more.
 const MAX_PAUSE: Duration = Duration::from_millis(200);
 
-/// Page cache of the new database, in bytes.
-const CACHE_BYTES: usize = 32 << 20;
+/// Page cache of the new database, in bytes. Rows are only appended, so few pages are read again.
+const CACHE_BYTES: usize = 4 << 20;
 
 /// When a new database file is synced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
