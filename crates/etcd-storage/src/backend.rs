@@ -1,17 +1,19 @@
-//! The file below redb: large commits reach the disk in steps. Tests can inject faults and turn off syncs.
+//! The file below redb: commits reach the disk in order, and large ones in steps. Tests can inject faults and turn off syncs.
 
 use std::fmt;
 use std::fs::File;
 use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use bytes::Bytes;
+use parking_lot::{Mutex, RwLock};
 use redb::backends::FileBackend;
 use redb::{BackendError, DatabaseError, StorageBackend};
 
 use crate::Faults;
+use crate::unwritten::{MAX_WRITE, Unwritten};
 
 /// Maximum number of bytes that wait for a sync. The Raft log is usually on the same disk: while a commit of 32 MB
 /// is synced at once, all writes of clients wait.
@@ -19,6 +21,9 @@ pub(crate) const SYNC_STEP: usize = 2 << 20;
 
 /// The step for disks with fast syncs, in bytes.
 const MIN_SYNC_STEP: usize = 256 << 10;
+
+/// Maximum number of bytes that are sorted before they are written. This is a commit at 50,000 small puts per second.
+const MAX_UNWRITTEN: usize = 2 << 20;
 
 /// The speed of a simple SSD.
 const BYTES_PER_MICROSECOND: u128 = 256;
@@ -31,17 +36,24 @@ fn step_for(sync: Duration) -> usize {
         .clamp(MIN_SYNC_STEP, SYNC_STEP)
 }
 
-/// A [`FileBackend`] that syncs large commits in steps, and calls [`Faults`] before each operation.
+/// A [`FileBackend`] that sorts writes, syncs large commits in steps, and calls [`Faults`] before each operation.
 pub(crate) struct Backend {
     file: FileBackend,
     no_sync: bool,
-    /// Bytes written since the last sync.
-    unsynced: AtomicUsize,
-    /// The number of bytes between two syncs, for the fastest sync so far.
-    step: AtomicUsize,
-    /// Whether a sync has failed. Written data may be lost then, and no later sync would notice.
-    has_failed: AtomicBool,
+    /// Locked while the file is changed. Readers do not need it.
+    writer: Mutex<Writer>,
+    /// Never locked during a system call. A part stays here until it is in the file.
+    unwritten: RwLock<Unwritten>,
     faults: Option<Arc<dyn Faults>>,
+}
+
+struct Writer {
+    /// Bytes written since the last sync.
+    unsynced: usize,
+    /// The number of bytes between two syncs, for the fastest sync so far.
+    step: usize,
+    /// Whether a write or sync has failed. Written data may be lost then, and no later sync would notice.
+    has_failed: bool,
 }
 
 impl Backend {
@@ -50,25 +62,52 @@ impl Backend {
         no_sync: bool,
         faults: Option<Arc<dyn Faults>>,
     ) -> Result<Self, DatabaseError> {
-        let (unsynced, has_failed) = (AtomicUsize::new(0), AtomicBool::new(false));
-        let step = AtomicUsize::new(SYNC_STEP);
-        Ok(Self { file: FileBackend::new(file)?, no_sync, unsynced, step, has_failed, faults })
+        let writer = Mutex::new(Writer { unsynced: 0, step: SYNC_STEP, has_failed: false });
+        Ok(Self { file: FileBackend::new(file)?, no_sync, writer, unwritten: RwLock::default(), faults })
     }
 
-    fn sync(&self) -> io::Result<()> {
-        let bytes = self.unsynced.swap(0, Ordering::Relaxed);
+    /// Writes all waiting parts to the file.
+    fn flush(&self, writer: &mut Writer) -> io::Result<()> {
+        let unwritten = self.unwritten.read().clone();
+        unwritten.write(|offset, data| self.write_now(writer, offset, data))?;
+        *self.unwritten.write() = Unwritten::default();
+        Ok(())
+    }
+
+    fn write_now(&self, writer: &mut Writer, offset: u64, data: &[u8]) -> io::Result<()> {
+        if writer.unsynced + data.len() > writer.step {
+            self.sync(writer)?;
+        }
+        if let Some(faults) = &self.faults {
+            faults.write(offset, data.len())?;
+        }
+        writer.unsynced += data.len();
+        self.file.write(offset, data)
+    }
+
+    fn sync(&self, writer: &mut Writer) -> io::Result<()> {
         if let Some(faults) = &self.faults {
             faults.sync()?;
         }
+        let bytes = std::mem::take(&mut writer.unsynced);
         if self.no_sync {
             return Ok(());
         }
         let begun = Instant::now();
         self.file.sync_data()?;
         if bytes > 0 {
-            self.step.fetch_min(step_for(begun.elapsed()), Ordering::Relaxed);
+            writer.step = writer.step.min(step_for(begun.elapsed()));
         }
         Ok(())
+    }
+
+    /// Changes the file, unless an earlier change has failed.
+    fn change(&self, change: impl FnOnce(&mut Writer) -> io::Result<()>) -> io::Result<()> {
+        let mut writer = self.writer.lock();
+        if writer.has_failed {
+            return Err(io::Error::other("an earlier write or sync of the database failed"));
+        }
+        change(&mut writer).inspect_err(|_| writer.has_failed = true)
     }
 }
 
@@ -78,34 +117,48 @@ impl StorageBackend for Backend {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.file.read(offset, out)
+        // In this order: a part that no longer waits is in the file.
+        let newer = self.unwritten.read().overlapping(offset, out.len());
+        self.file.read(offset, out)?;
+        newer.copy_over(offset, out);
+        Ok(())
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        if let Some(faults) = &self.faults {
-            faults.set_len(len)?;
-        }
-        self.file.set_len(len)
+        self.change(|writer| {
+            self.flush(writer)?;
+            if let Some(faults) = &self.faults {
+                faults.set_len(len)?;
+            }
+            self.file.set_len(len)
+        })
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        if self.has_failed.load(Ordering::Acquire) {
-            return Err(io::Error::other("an earlier sync of the database failed"));
-        }
-        self.sync().inspect_err(|_| self.has_failed.store(true, Ordering::Release))
+        self.change(|writer| self.flush(writer).and_then(|()| self.sync(writer)))
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        if let Some(faults) = &self.faults {
-            faults.write(offset, data.len())?;
-        }
-        self.file.write(offset, data)?;
-        let unsynced = self.unsynced.fetch_add(data.len(), Ordering::Relaxed) + data.len();
-        if unsynced >= self.step.load(Ordering::Relaxed) { self.sync_data() } else { Ok(()) }
+        self.change(|writer| {
+            let must_flush = {
+                let unwritten = self.unwritten.read();
+                unwritten.bytes() >= MAX_UNWRITTEN || unwritten.overlapping(offset, data.len()).bytes() > 0
+            };
+            if must_flush {
+                self.flush(writer)?;
+            }
+            if (1..MAX_WRITE).contains(&data.len()) {
+                self.unwritten.write().insert(offset, Bytes::copy_from_slice(data));
+                return Ok(());
+            }
+            let mut parts = (offset..).step_by(MAX_WRITE).zip(data.chunks(MAX_WRITE));
+            parts.try_for_each(|(offset, part)| self.write_now(writer, offset, part))
+        })
     }
 
     fn close(&self) -> io::Result<()> {
-        self.file.close()
+        let flushed = self.change(|writer| self.flush(writer));
+        self.file.close().and(flushed)
     }
 
     fn try_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Result<bool, BackendError> {
@@ -141,7 +194,52 @@ impl fmt::Debug for Backend {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
+
+    proptest! {
+        #[test]
+        fn reads_and_the_synced_file_have_the_last_written_bytes(
+            operations in prop::collection::vec((0..8_u8, 0..200_usize, 0..20_usize), 1..60),
+        ) {
+            // Some writes are too large to wait.
+            const UNIT: usize = MAX_WRITE / 16;
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let backend = Backend::new(file.reopen().unwrap(), true, None).unwrap();
+            let mut model = vec![0; 220 * UNIT];
+            backend.set_len(model.len() as u64).unwrap();
+            for (number, (kind, start, len)) in (1..).zip(operations) {
+                let (offset, part) = ((start * UNIT) as u64, &mut model[start * UNIT..][..len * UNIT]);
+                match kind {
+                    0 => {
+                        backend.sync_data().unwrap();
+                        prop_assert!(std::fs::read(&file).unwrap() == model);
+                    }
+                    1..4 => {
+                        let mut read = vec![0; part.len()];
+                        backend.read(offset, &mut read).unwrap();
+                        prop_assert!(read == part);
+                    }
+                    _ => {
+                        part.chunks_mut(UNIT).zip(number..).for_each(|(unit, byte)| unit[0] = byte);
+                        backend.write(offset, part).unwrap();
+                    }
+                }
+            }
+            backend.close().unwrap();
+            prop_assert!(std::fs::read(&file).unwrap() == model);
+        }
+    }
+
+    #[test]
+    fn the_pages_that_wait_are_limited() {
+        let backend = Backend::new(tempfile::tempfile().unwrap(), true, None).unwrap();
+        for offset in (0..3 * MAX_UNWRITTEN as u64).step_by(4096) {
+            backend.write(offset, &[7; 4096]).unwrap();
+            assert!((1..=MAX_UNWRITTEN).contains(&backend.unwritten.read().bytes()));
+        }
+    }
 
     #[test]
     fn disks_with_slow_syncs_get_larger_steps() {

@@ -14,7 +14,7 @@ use crate::storage::sync_parent;
 use crate::{Bucket, BuildError};
 
 /// Number of bytes that are collected before they are written to the database.
-const BATCH_BYTES: usize = 4 << 20;
+const BATCH_BYTES: usize = 1 << 20;
 
 /// Number of rows that are collected before they are written to the database.
 const BATCH_ROWS: usize = 50_000;

@@ -46,6 +46,7 @@ mod shared;
 mod snapshot;
 mod storage;
 mod timing;
+mod unwritten;
 mod view;
 
 #[cfg(test)]

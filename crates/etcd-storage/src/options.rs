@@ -47,13 +47,14 @@ pub trait Faults: Send + Sync + 'static {
 }
 
 impl Options {
-    /// etcd's defaults: a commit at least every 100 ms or 10 000 changes, with syncs, and a cache of 16 MiB.
+    /// etcd's defaults: a commit at least every 100 ms or 10 000 changes, with syncs, and a cache of 4 MiB.
+    /// It holds the pages of one commit, and the upper levels of the tree.
     pub fn new(path: impl Into<PathBuf>) -> Self {
         Self {
             path: path.into(),
             batch_interval: Duration::from_millis(100),
             batch_limit: 10_000,
-            cache_bytes: 16 << 20,
+            cache_bytes: 4 << 20,
             no_sync: false,
             faults: None,
         }
