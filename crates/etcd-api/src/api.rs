@@ -97,10 +97,12 @@ impl Api {
     ) -> impl Future<Output = Response<Body>> + Send + use<> {
         let traced = if grpc::is_call(&request) { self.trace(&request) } else { None };
         let route = self.route(request, client);
+        // Boxed, because the HTTP library and the runtime move a future several times before it runs.
+        let answer = Box::pin(route.answer());
         async move {
             let answer = match &traced {
-                Some(traced) => traced.run(route.answer()).await,
-                None => route.answer().await,
+                Some(traced) => traced.run(answer).await,
+                None => answer.await,
             };
             if let Some(ended) = answer.body().ended() {
                 etcd_http::reset_with(ended.clone());
@@ -112,10 +114,10 @@ impl Api {
     /// Answers the gRPC call of a request that has already passed the checks of the listener.
     pub(crate) async fn call(&self, request: Request<RequestBody>, remote: Remote) -> Response<Body> {
         let traced = self.trace(&request);
-        let route = self.route_grpc(request, remote);
+        let answer = Box::pin(self.route_grpc(request, remote).answer());
         let answer = match &traced {
-            Some(traced) => traced.run(route.answer()).await,
-            None => route.answer().await,
+            Some(traced) => traced.run(answer).await,
+            None => answer.await,
         };
         with_trace(answer, traced)
     }

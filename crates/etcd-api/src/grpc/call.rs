@@ -26,6 +26,9 @@ use crate::metrics::{Count, Handled};
 use crate::range::{SingleMessage, may_be_sent_in_parts};
 use crate::{Access, Answer, Delays, Error, validate};
 
+/// The usual size limit of an HTTP/2 frame. Up to this size, a request that has already arrived is not counted.
+const FRAME: usize = 16 << 10;
+
 /// A request of a unary call.
 pub(crate) trait Unary: Message + Default {
     /// Whether the call waits for other clients. If it does, a long duration is not a problem of the server.
@@ -95,8 +98,8 @@ pub(crate) struct RequestSummary {
 
 /// Answers a unary call.
 ///
-/// The parameters are references, because each async function that owned them would store them again. The HTTP
-/// library allocates and moves the whole future for each call.
+/// The parameters are references, because each async function that owned them would store them again. The whole future
+/// is allocated for each call.
 pub(crate) async fn answer<U: Unary>(
     call: &Call,
     headers: &HeaderMap,
@@ -212,9 +215,9 @@ pub(crate) async fn receive<M: Message + Default>(
     refuse_compressed(headers)?;
     let timeout = deadline::timeout(headers)?;
     let mut message = MessageReader::new(call.options.receive_limit());
-    let share = match message.fill(body, 0).now_or_never() {
+    let share = match message.fill(body, FRAME).now_or_never() {
         Some(Err(status)) => return Err(status),
-        // Most requests arrive at once, in one piece.
+        // Most requests have arrived completely. Some clients end them with an empty frame.
         Some(Ok(true)) => None,
         Some(Ok(false)) | None => {
             let rest = receive_rest(call, headers, body, &mut message);
