@@ -10,6 +10,8 @@ use super::{StreamKind, is_link_heartbeat};
 
 /// The additional cost of an entry. It limits messages with many empty entries.
 const ENTRY_COST: usize = 64;
+/// The maximum number of entries that get their memory before they arrive.
+const RESERVED_ENTRIES: u64 = 256;
 /// A buffer is freed after use if it is larger than this.
 const KEEP_BUFFER: usize = 4 << 20;
 
@@ -140,6 +142,7 @@ impl Decoder {
                     term: self.term,
                     log_term: self.term,
                     index: self.index,
+                    entries: Vec::with_capacity(count.min(RESERVED_ENTRIES) as usize),
                     ..Message::default()
                 };
                 Ok(None)

@@ -11,6 +11,8 @@ use super::{StreamKind, is_link_heartbeat, link_heartbeat};
 /// Payloads of this size or more are sent as separate chunks without copying. Copying is cheaper for smaller
 /// ones.
 const SHARE: usize = 8 << 10;
+/// The usual size of an entry without its payload, rounded up.
+const ENTRY_HEAD: usize = 24;
 /// The tag of `Entry.data`: field 4, length-delimited.
 const ENTRY_DATA: u8 = 4 << 3 | 2;
 
@@ -79,6 +81,8 @@ impl Encoder {
     }
 
     fn entries(&mut self, message: &Message) {
+        let copied = message.entries.iter().map(|entry| entry.data.len()).filter(|len| *len < SHARE);
+        self.buffer.reserve(copied.sum::<usize>() + (message.entries.len() + 1) * ENTRY_HEAD);
         self.buffer.put_u8(1);
         self.buffer.put_u64(message.entries.len() as u64);
         for entry in &message.entries {
