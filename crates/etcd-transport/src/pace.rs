@@ -4,12 +4,12 @@ use std::io::{self, Read, Write};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The maximum number of bytes per second. This is half of what a network with 1 Gbit/s carries. The log, which shares the
+/// The maximum number of bytes per second. This is a quarter of what a network with 1 Gbit/s carries. The log, which shares the
 /// network, the disk and the processors, has the rest.
-const MAX_RATE: f64 = 64e6;
+const MAX_RATE: f64 = 32e6;
 
-/// The number of bytes between two pauses: four milliseconds at the maximum rate.
-const STEP: usize = 256 << 10;
+/// The number of bytes between two pauses: two milliseconds at the maximum rate.
+const STEP: usize = 64 << 10;
 
 /// A reader or writer that pauses if it is faster than the maximum rate.
 pub(crate) struct Paced<T> {
@@ -70,10 +70,10 @@ mod tests {
     fn only_fast_transfers_pause() {
         let milliseconds = Duration::from_millis;
         for (bytes, took, want) in [
-            (64_000, milliseconds(0), milliseconds(1)),
-            (640_000, milliseconds(4), milliseconds(6)),
-            (640_000, milliseconds(10), milliseconds(0)),
-            (640_000, milliseconds(9000), milliseconds(0)),
+            (32_000, milliseconds(0), milliseconds(1)),
+            (320_000, milliseconds(4), milliseconds(6)),
+            (320_000, milliseconds(10), milliseconds(0)),
+            (320_000, milliseconds(9000), milliseconds(0)),
         ] {
             assert_eq!(pause(bytes, took), want, "{bytes} bytes in {took:?}");
         }
