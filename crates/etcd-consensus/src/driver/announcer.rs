@@ -6,13 +6,21 @@ use std::time::{Duration, Instant};
 /// write within this time.
 const WAIT: Duration = Duration::from_micros(500);
 
+/// Maximum number of quick appends that are necessary before the leader waits again.
+const MAX_BACK_OFF: u32 = 256;
+
 /// The next append contains the commit index, and then an extra message is not needed. If appends usually follow soon, the
 /// leader waits for one. Otherwise it tells the followers at once, so that their watchers and serializable reads see a
 /// write early.
+///
+/// Some clients only write again when they have seen their last write at a follower. Their appends follow soon, but never
+/// while the leader waits. So each useless wait doubles the number of quick appends before the next try.
 #[derive(Debug, Default)]
 pub(crate) struct Announcer {
-    /// Whether the last commit index was followed by an append within [`WAIT`].
-    appends_follow: bool,
+    /// The number of appends since the last useless wait that followed an extra message within [`WAIT`].
+    quick_appends: u32,
+    /// The number of quick appends from which the leader waits; 0 after a useful wait.
+    back_off: u32,
     /// The time since which a commit index waits for an append.
     waits_since: Option<Instant>,
     /// The time of the last extra message.
@@ -27,16 +35,22 @@ impl Announcer {
             self.waits_since = None;
             return false;
         }
-        if self.appends_follow && now < *self.waits_since.get_or_insert(now) + WAIT {
-            return false;
+        if self.quick_appends >= self.back_off.max(1) {
+            if now < *self.waits_since.get_or_insert(now) + WAIT {
+                return false;
+            }
+            *self = Self { back_off: (self.back_off * 2).clamp(1, MAX_BACK_OFF), ..Self::default() };
         }
-        *self = Self { appends_follow: false, waits_since: None, sent_at: Some(now) };
+        self.sent_at = Some(now);
         true
     }
 
     /// Records an append.
     pub(crate) fn appended(&mut self, now: Instant) {
-        self.appends_follow |= self.sent_at.take().is_some_and(|sent| now < sent + WAIT);
+        if self.waits_since.is_some() {
+            self.back_off = 0;
+        }
+        self.quick_appends += u32::from(self.sent_at.take().is_some_and(|sent| now < sent + WAIT));
     }
 
     /// Returns the time at which [`Announcer::is_due`] must be called again.
@@ -69,5 +83,32 @@ mod tests {
         assert!(!announcer.is_due(true, after(20)));
         assert!(announcer.is_due(true, after(21)), "nothing followed");
         assert!(announcer.is_due(true, after(30)), "so the next one is sent at once");
+    }
+
+    /// Returns how many of 1000 writes wait, and how many need an extra message.
+    fn write(announcer: &mut Announcer, now: &mut Instant, reads_at_follower: bool) -> (u32, u32) {
+        let (mut waits, mut messages) = (0, 0);
+        for _write in 0..1000 {
+            let mut is_sent = announcer.is_due(true, *now);
+            waits += u32::from(!is_sent);
+            if reads_at_follower && !is_sent {
+                *now += WAIT;
+                is_sent = announcer.is_due(true, *now);
+            }
+            messages += u32::from(is_sent);
+            *now += WAIT / 2;
+            announcer.appended(*now);
+            announcer.is_due(false, *now);
+        }
+        (waits, messages)
+    }
+
+    #[test]
+    fn a_leader_rarely_waits_for_a_client_that_waits_for_a_follower() {
+        let (mut announcer, mut now) = (Announcer::default(), Instant::now());
+        assert_eq!(write(&mut announcer, &mut now, true), (11, 1000));
+        let (_, messages) = write(&mut announcer, &mut now, false);
+        assert!(messages <= MAX_BACK_OFF, "a client that only writes needs {messages} messages");
+        assert_eq!(write(&mut announcer, &mut now, false), (1000, 0));
     }
 }
