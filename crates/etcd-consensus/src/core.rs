@@ -42,6 +42,7 @@ pub(crate) mod storage;
 mod tests;
 mod timeouts;
 mod transfer;
+mod trim;
 pub(crate) mod validate;
 
 pub use membership::{ConfChangeError, TransferError};

@@ -6,6 +6,7 @@
 
 mod announcer;
 pub(crate) mod apply_thread;
+mod batcher;
 pub(crate) mod checkpoint;
 pub(crate) mod control;
 pub(crate) mod handle;
@@ -16,6 +17,7 @@ pub(crate) mod options;
 pub(crate) mod outbox;
 mod pace;
 pub(crate) mod raft_thread;
+mod readers;
 pub(crate) mod shared;
 mod start;
 pub(crate) mod status;

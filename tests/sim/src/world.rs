@@ -223,6 +223,8 @@ impl World {
             && !self.rng.chance(self.missed_ticks)
         {
             live.core.tick();
+            // As the driver does, with limits that these short logs reach.
+            live.core.trim(16, 1 << 10);
             live.barrier.tick();
         }
         self.announce(id);

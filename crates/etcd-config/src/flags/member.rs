@@ -21,7 +21,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "snapshot-catchup-entries",
         Uint,
         "5000",
-        "Number of entries that a compaction of the Raft log keeps for slow followers.",
+        "Number of applied entries that stay in memory for slow followers. At most 64 MiB, unless a follower needs them.",
     ),
     flag("heartbeat-interval", Uint, "100", "Time between two heartbeats of the leader, in milliseconds."),
     flag(

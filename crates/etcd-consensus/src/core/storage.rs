@@ -70,6 +70,18 @@ impl LogStore {
         self.base = Position { index, term };
     }
 
+    /// Returns the index before the newest applied entries: at most `count` of them, with at most `bytes` of data.
+    pub(crate) fn before_newest(&self, count: u64, bytes: u64) -> u64 {
+        let by_count = self.applied.saturating_sub(count);
+        let mut size = 0;
+        let mut applied = self.entries.iter().rev().skip_while(|entry| entry.index > self.applied);
+        let too_much = applied.find(|entry| {
+            size += entry.data.len() as u64;
+            size > bytes || entry.index <= by_count
+        });
+        too_much.map_or(by_count, |entry| entry.index)
+    }
+
     /// Returns the index of the newest normal entry whose data fulfil `condition`.
     pub(crate) fn newest(&self, condition: fn(&Bytes) -> bool) -> Option<u64> {
         let is_it =

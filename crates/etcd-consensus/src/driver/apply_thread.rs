@@ -1,10 +1,9 @@
 //! The `apply` thread, which runs the state machine.
 
 use std::sync::Arc;
-use std::sync::mpsc::SyncSender;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{Receiver, RecvTimeoutError};
 use etcd_failpoints::{Place, reach};
 use etcd_proto::prost::bytes::Bytes;
 use etcd_proto::raftpb;

@@ -1,7 +1,7 @@
 //! The handle of a running member.
 
 use std::sync::atomic::Ordering;
-use std::sync::mpsc::{self, SyncSender};
+use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
@@ -13,6 +13,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::control::{Control, Inbound, Progress, Proposal, ProposalKind};
 use super::metrics::Metrics;
+use super::readers;
 use super::shared::Shared;
 use super::status::Status;
 use crate::{Leadership, TransferError};
@@ -31,7 +32,7 @@ pub(super) struct Inner {
     pub(super) tick: Duration,
     pub(super) proposals: Sender<Proposal>,
     pub(super) inbound: Sender<Inbound>,
-    pub(super) reads: SyncSender<oneshot::Sender<u64>>,
+    pub(super) reads: readers::Sender,
     pub(super) controls: SyncSender<Control>,
     pub(super) shared: Arc<Shared>,
     pub(super) threads: Mutex<Vec<JoinHandle<()>>>,
@@ -141,10 +142,7 @@ impl Raft {
     /// If too many readers are waiting, or the member stops.
     pub async fn read_index(&self) -> Result<u64, SubmitError> {
         let (reply, answer) = oneshot::channel();
-        self.inner.reads.try_send(reply).map_err(|error| match error {
-            mpsc::TrySendError::Full(_) => SubmitError::TooManyRequests,
-            mpsc::TrySendError::Disconnected(_) => SubmitError::Stopped,
-        })?;
+        self.inner.reads.try_send(reply)?;
         self.inner.shared.report_reader();
         answer.await.map_err(|_| SubmitError::Stopped)
     }

@@ -13,8 +13,11 @@ pub struct Options {
     pub tick: Duration,
     /// Number of applied entries between two snapshot marks in the log; etcd's `--snapshot-count`.
     pub snapshot_count: u64,
-    /// Number of entries before the newest mark that stay in memory, for followers that are slightly behind.
+    /// Number of applied entries that stay in memory, for followers that are slightly behind. If a follower needs more, its
+    /// leader keeps this number of entries before the newest mark.
     pub catch_up_entries: u64,
+    /// Maximum size of these entries in bytes, unless a follower needs them.
+    pub catch_up_bytes: u64,
     /// Maximum number of proposals that wait for the `raft` thread.
     pub max_queued_proposals: usize,
     /// Maximum number of messages from other members that wait for the `raft` thread.
@@ -46,6 +49,8 @@ impl Options {
             tick: Duration::from_millis(100),
             snapshot_count: 10_000,
             catch_up_entries: 5_000,
+            // Only entries of more than 13 KB reach this. 5 000 of the largest ones would need 7.5 GB.
+            catch_up_bytes: 64 << 20,
             max_queued_proposals: 8_192,
             max_queued_messages: 8_192,
             max_readers: 65_536,

@@ -12,7 +12,7 @@ use std::sync::{Arc, mpsc};
 use std::time::Instant;
 
 use bytes::Bytes;
-use crossbeam_channel::{Receiver, Sender};
+use crossbeam_channel::Receiver;
 use etcd_failpoints::{Place, reach};
 use etcd_proto::raftpb;
 use tokio::sync::oneshot;
@@ -20,10 +20,12 @@ use tracing::warn;
 
 use super::announcer::Announcer;
 use super::apply_thread;
+use super::batcher::Batcher;
 use super::control::{Control, Inbound, Proposal};
 use super::options::Options;
 use super::outbox::Outbox;
 use super::pace::ReadPacer;
+use super::readers;
 use super::shared::{Awaited, Shared};
 use super::turns::Turn;
 use super::wal_thread;
@@ -45,7 +47,7 @@ pub(crate) struct Queues {
     /// When the thread ends, the remaining items of these two queues must be dropped, because callers wait
     /// for their answers. The standard library's channels do that; crossbeam's bounded ones keep the items
     /// while there are senders.
-    pub(crate) reads: mpsc::Receiver<oneshot::Sender<u64>>,
+    pub(crate) reads: readers::Receiver,
     pub(crate) controls: mpsc::Receiver<Control>,
 }
 
@@ -54,8 +56,9 @@ pub(crate) struct RaftThread<S> {
     pub(crate) core: Core,
     pub(crate) options: Options,
     pub(crate) queues: Queues,
-    pub(crate) wal: Sender<wal_thread::Job>,
-    pub(crate) apply: Sender<apply_thread::Job>,
+    /// Channels of the standard library, because crossbeam's receivers spin and yield before they sleep.
+    pub(crate) wal: mpsc::Sender<wal_thread::Job>,
+    pub(crate) apply: mpsc::Sender<apply_thread::Job>,
     pub(crate) outbox: Arc<dyn Outbox<S>>,
     pub(crate) shared: Arc<Shared>,
     pub(crate) barrier: ReadBarrier<oneshot::Sender<u64>>,
@@ -71,6 +74,7 @@ pub(crate) struct RaftThread<S> {
     pub(crate) installing: Option<Persist>,
     pub(crate) next_tick: Instant,
     pub(crate) announcer: Announcer,
+    pub(crate) batcher: Batcher,
     pub(crate) pace: ReadPacer,
 }
 
@@ -86,7 +90,7 @@ impl<S: 'static> Turn for RaftThread<S> {
         let paced = self.pace.next_request_at();
         // Otherwise, inputs have arrived during the turn.
         self.may_rest(paced.is_some()).then(|| {
-            let others = [paced, self.announcer.due_at()];
+            let others = [paced, self.announcer.due_at(), self.batcher.awaits().map(|(_, end)| end)];
             others.into_iter().flatten().fold(self.next_tick, Instant::min)
         })
     }
@@ -143,14 +147,15 @@ impl<S: 'static> RaftThread<S> {
         self.take_reports();
         inbound.into_iter().for_each(|inbound| self.step(inbound));
         self.take_reads();
-        self.propose();
+        self.propose(now);
         self.request_read_index();
         self.handle_outputs();
         self.announce();
         self.release_readers();
         self.publish();
+        let wanted = self.batcher.awaits().map_or(1, |(proposals, _)| proposals);
         self.accepts_work()
-            && (!self.queues.inbound.is_empty() || (self.may_propose() && self.waiting_proposals() > 0))
+            && (!self.queues.inbound.is_empty() || (self.may_propose() && self.waiting_proposals() >= wanted))
     }
 
     /// Missed ticks are not repeated: a member that was suspended must first hear from its leader.
@@ -166,8 +171,10 @@ impl<S: 'static> RaftThread<S> {
             );
         }
         self.core.tick();
+        self.core.trim(self.options.catch_up_entries, self.options.catch_up_bytes);
         self.barrier.tick();
         self.pace.tick();
+        self.batcher.tick();
         self.shared.record_tick();
         let gone = self.barrier.prune(oneshot::Sender::is_closed);
         self.shared.metrics.read_indexes_failed.add(gone as u64);

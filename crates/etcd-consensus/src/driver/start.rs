@@ -3,16 +3,17 @@
 use std::collections::VecDeque;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::{SyncSender, channel, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use crossbeam_channel::{bounded, unbounded};
+use crossbeam_channel::bounded;
 use etcd_wal::AppendError;
 
 use super::announcer::Announcer;
 use super::apply_thread::ApplyThread;
+use super::batcher::Batcher;
 use super::checkpoint::Checkpoints;
 use super::control::Control;
 use super::handle::{Inner, Raft};
@@ -22,6 +23,7 @@ use super::options::Options;
 use super::outbox::Outbox;
 use super::pace::ReadPacer;
 use super::raft_thread::{Queues, RaftThread};
+use super::readers;
 use super::shared::Shared;
 use super::wal_thread::WalThread;
 use crate::barrier::ReadBarrier;
@@ -84,7 +86,7 @@ pub fn prepare(options: Options, recovered: RecoveredLog) -> Result<(Raft, Prepa
     let shared = Arc::new(Shared::new(status.leadership, status.applied));
     let (proposals, proposals_end) = bounded(options.max_queued_proposals);
     let (inbound, inbound_end) = bounded(options.max_queued_messages);
-    let (reads, reads_end) = sync_channel(options.max_readers);
+    let (reads, reads_end) = readers::queue(options.max_readers);
     let (controls, controls_end) = sync_channel(MAX_CONTROLS);
     let raft = Raft::new(Inner {
         id: options.core.id,
@@ -128,8 +130,8 @@ impl Prepared {
         let Self { raft, core, queues, controls, shared, options } = self;
         restart_log(&core, &mut log).map_err(|source| StartError::Log { source })?;
         // The `raft` thread limits them: rounds by number, entries by size.
-        let (wal, wal_jobs) = unbounded();
-        let (apply, apply_jobs) = unbounded();
+        let (wal, wal_jobs) = channel();
+        let (apply, apply_jobs) = channel();
         let apply_thread = ApplyThread {
             machine,
             jobs: apply_jobs,
@@ -161,6 +163,7 @@ impl Prepared {
             installing: None,
             next_tick: Instant::now() + options.tick,
             announcer: Announcer::default(),
+            batcher: Batcher::default(),
             pace: ReadPacer::new(options.tick),
             options,
         };

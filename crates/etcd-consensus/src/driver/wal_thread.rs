@@ -1,9 +1,9 @@
 //! The `wal` thread, which makes rounds durable.
 
 use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender};
 use std::time::Instant;
 
-use crossbeam_channel::{Receiver, Sender};
 use etcd_failpoints::{Place, reach};
 use etcd_proto::raftpb;
 use etcd_wal::AppendError;

@@ -112,6 +112,28 @@ fn a_follower_behind_a_compacted_log_gets_a_snapshot() {
 }
 
 #[test]
+fn the_log_in_memory_is_limited_unless_a_follower_needs_it() {
+    let mut net = Net::new(3);
+    net.elect(1);
+    net.cut.insert(3);
+    net.core(1).propose(vec![vec![7; 100].into(); 50]).unwrap();
+    net.tick(2);
+    let kept = |net: &mut Net, id, entries, bytes| {
+        net.core(id).trim(entries, bytes);
+        let status = net.core(id).status();
+        status.last_index + 1 - status.first_index
+    };
+    assert_eq!(kept(&mut net, 2, 20, u64::MAX), 20);
+    assert_eq!(kept(&mut net, 2, 20, 1099), 10);
+    assert_eq!(kept(&mut net, 2, 20, 0), 0);
+    assert_eq!(kept(&mut net, 1, 20, 1000), 50, "member 3 needs them");
+    net.cut.clear();
+    net.tick(3);
+    assert_eq!(net.payloads(3).len(), 50, "without a snapshot");
+    assert_eq!(kept(&mut net, 1, 20, 1000), 10);
+}
+
+#[test]
 fn entries_after_a_snapshot_are_kept_until_it_is_installed() {
     let mut net = Net::new(3);
     net.elect(1);

@@ -41,6 +41,9 @@ impl<S: 'static> RaftThread<S> {
             // This ends with another report or message.
             return usize::MAX;
         }
+        if let Some((wanted, _)) = self.batcher.awaits() {
+            return wanted.saturating_sub(self.forwarded.len()).max(1);
+        }
         match self.rounds.len() {
             in_progress if in_progress == 0 || !persisted => 1,
             in_progress if in_progress >= ROUNDS_AHEAD => usize::MAX,
@@ -49,8 +52,8 @@ impl<S: 'static> RaftThread<S> {
     }
 
     /// Proposes all waiting data, as one message if possible.
-    pub(super) fn propose(&mut self) {
-        if self.waiting_proposals() == 0 || !self.may_propose() {
+    pub(super) fn propose(&mut self, now: Instant) {
+        if !self.batcher.is_due(self.waiting_proposals(), self.may_propose(), now) {
             return;
         }
         let now = self.shared.tick.load(Ordering::Relaxed);

@@ -1,6 +1,6 @@
+use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 
-use crossbeam_channel::unbounded;
 use etcd_proto::raftpb;
 use etcd_wal::{AppendError, ReleaseError};
 
@@ -19,15 +19,22 @@ impl Outbox<()> for NoOutbox {
     fn send_snapshot(&self, _: raftpb::Message, (): ()) {}
 }
 
-/// A log that records, for each append, how many installations were passed on before it.
+/// The number of rounds in a write, and the snapshot that was passed on since the last one.
+type Append = (usize, Option<raftpb::SnapshotMetadata>);
+
+/// A log that records, for each append, which installation was passed on before it.
 struct RecordingLog {
-    passed_on: crossbeam_channel::Receiver<apply_thread::Job>,
-    seen: Arc<Mutex<Vec<(usize, usize)>>>,
+    passed_on: Receiver<apply_thread::Job>,
+    seen: Arc<Mutex<Vec<Append>>>,
 }
 
 impl Log for RecordingLog {
     fn append(&mut self, rounds: &[Round<'_>], _: bool) -> Result<Appended, AppendError> {
-        self.seen.lock().unwrap().push((rounds.len(), self.passed_on.len()));
+        let installed = self.passed_on.try_recv().ok().map(|job| match job {
+            apply_thread::Job::Install(snapshot) => snapshot,
+            other => panic!("{other:?}"),
+        });
+        self.seen.lock().unwrap().push((rounds.len(), installed));
         Ok(Appended::default())
     }
 
@@ -42,8 +49,8 @@ impl Log for RecordingLog {
 
 #[test]
 fn a_snapshot_is_installed_after_all_earlier_rounds_are_durable() {
-    let (jobs, jobs_end) = unbounded();
-    let (apply, passed_on) = unbounded();
+    let (jobs, jobs_end) = channel();
+    let (apply, passed_on) = channel();
     let round = |round| Job::Round(Persist { round, must_sync: true, ..Persist::default() });
     let snapshot = raftpb::SnapshotMetadata { index: 9, term: 1, conf_state: None };
     for job in [round(1), round(2), Job::Install(snapshot.clone()), round(3)] {
@@ -52,17 +59,12 @@ fn a_snapshot_is_installed_after_all_earlier_rounds_are_durable() {
     drop(jobs);
     let seen = Arc::new(Mutex::new(Vec::new()));
     let thread = WalThread {
-        log: RecordingLog { passed_on: passed_on.clone(), seen: seen.clone() },
+        log: RecordingLog { passed_on, seen: seen.clone() },
         jobs: jobs_end,
         apply,
         outbox: Arc::new(NoOutbox),
         shared: Arc::new(Shared::new(Leadership::default(), 0)),
     };
     thread.run().unwrap();
-    assert_eq!(
-        *seen.lock().unwrap(),
-        [(2, 0), (1, 1)],
-        "(rounds in the write, installations passed on before)"
-    );
-    assert!(matches!(passed_on.recv().unwrap(), apply_thread::Job::Install(found) if found == snapshot));
+    assert_eq!(*seen.lock().unwrap(), [(2, None), (1, Some(snapshot))]);
 }
