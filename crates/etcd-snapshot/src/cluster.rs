@@ -1,5 +1,7 @@
 //! Reads the members from a database.
 
+use std::collections::BTreeSet;
+
 use etcd_apply::records::CLUSTER_VERSION_KEY;
 use etcd_membership::{Cluster, ClusterId, Member, MemberId};
 use etcd_proto::raftpb::ConfState;
@@ -44,4 +46,20 @@ pub fn conf_state(cluster: &Cluster) -> ConfState {
         members.map(|member| member.id.get()).collect()
     };
     ConfState { voters: ids(false), learners: ids(true), ..ConfState::default() }
+}
+
+/// Checks that the members of a database are those of Raft's configuration.
+///
+/// # Errors
+/// [`CopyError::StaleMember`]. Before 3.5.26, Go's etcd only relied on its v2 store: its database can still contain removed
+/// members, and voters as learners.
+pub fn check_members(cluster: &Cluster, raft: &ConfState) -> Result<(), CopyError> {
+    let roles = |state: &ConfState| -> BTreeSet<(u64, bool)> {
+        let voters = state.voters.iter().map(|id| (*id, false));
+        voters.chain(state.learners.iter().map(|id| (*id, true))).collect()
+    };
+    match roles(&conf_state(cluster)).symmetric_difference(&roles(raft)).next() {
+        Some((id, _)) => Err(CopyError::StaleMember { id: MemberId::new(*id) }),
+        None => Ok(()),
+    }
 }

@@ -3,6 +3,7 @@
 use std::error::Error;
 use std::io;
 
+use etcd_membership::MemberId;
 use etcd_storage::Bucket;
 
 /// The error of copying a database.
@@ -37,6 +38,14 @@ pub enum CopyError {
         applied: u64,
         /// The index of the snapshot message.
         index: u64,
+    },
+    /// The members in a database of Go's etcd are not those of Raft's configuration.
+    #[error(
+        "the database and the Raft log disagree about member {id}; first upgrade Go's etcd to 3.5.26 or later, which repairs this"
+    )]
+    StaleMember {
+        /// A member that is missing in one of them, or has another role.
+        id: MemberId,
     },
     /// The name of a bucket is not valid text.
     #[error("invalid bucket name \"{}\"", .name.escape_ascii())]

@@ -47,7 +47,7 @@ mod rows;
 
 pub use backup::{backup, restored};
 pub use bolt_file::BoltFile;
-pub use cluster::{cluster, conf_state};
+pub use cluster::{check_members, cluster, conf_state};
 pub use content::{Content, Sink};
 pub use error::CopyError;
 pub use go::{for_go, from_go};

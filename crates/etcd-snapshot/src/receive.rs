@@ -1,16 +1,17 @@
 //! Stores databases that other members send.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, Read, Write as _};
 use std::path::Path;
-use std::time::Duration;
+use std::thread;
+use std::time::{Duration, Instant};
 
 use etcd_apply::records;
 use etcd_bolt::Database;
 use etcd_proto::raftpb::SnapshotMetadata;
 use etcd_storage::{Bucket, Syncs};
 
-use crate::{CONSISTENT_INDEX, CopyError, Rows as _, from_go};
+use crate::{CONSISTENT_INDEX, CopyError, Rows as _, check_members, cluster, from_go};
 
 /// A database that was received and stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,28 +55,56 @@ pub fn receive(
 /// Converts the database of a member of Go's etcd. Returns the duration of the sync.
 fn import(path: &Path, metadata: &SnapshotMetadata, reader: &mut dyn Read) -> Result<Duration, CopyError> {
     let directory = path.parent().unwrap_or_else(|| Path::new("."));
-    let database = Database::open(spool(directory, reader).map_err(CopyError::Spool)?)?;
+    let mut spool = Spool(tempfile::tempfile_in(directory).map_err(CopyError::Spool)?);
+    let database = Database::open(spool.fill(reader).map_err(CopyError::Spool)?)?;
     let applied = database.get_number(Bucket::META, CONSISTENT_INDEX)?.unwrap_or_default();
     if applied > metadata.index {
         return Err(CopyError::Ahead { applied, index: metadata.index });
     }
+    let conf_state = metadata.conf_state.clone().unwrap_or_default();
+    check_members(&cluster(&database)?, &conf_state)?;
     let mut content = from_go(database);
     content.put(records::term(metadata.term));
-    content.put(records::conf_state(&metadata.conf_state.clone().unwrap_or_default()));
+    content.put(records::conf_state(&conf_state));
     content.write_database(path, metadata.index, Syncs::InSteps)
 }
 
-/// Copies all bytes to a file without a name.
+/// A file without a name.
 ///
-/// The file need not be durable. It is synced in steps because the kernel would otherwise write all of it at once, and
-/// everything else on the disk would wait.
-fn spool(directory: &Path, reader: &mut dyn Read) -> io::Result<File> {
-    const STEP: u64 = 256 << 10;
-    let mut file = tempfile::tempfile_in(directory)?;
-    while io::copy(&mut reader.take(STEP), &mut file)? == STEP {
-        file.sync_data()?;
+/// It need not be durable. It is synced and freed in steps, because everything else on the disk would wait while the
+/// kernel does all of it at once.
+struct Spool(File);
+
+impl Spool {
+    /// Copies all bytes to the file, and returns a handle to read them.
+    fn fill(&mut self, reader: &mut dyn Read) -> io::Result<File> {
+        const STEP: u64 = 256 << 10;
+        let mut step = Vec::new();
+        while reader.take(STEP).read_to_end(&mut step)? > 0 {
+            self.0.write_all(&step)?;
+            self.0.sync_data()?;
+            step.clear();
+        }
+        self.0.try_clone()
     }
-    Ok(file)
+
+    fn free(&self) -> io::Result<()> {
+        const STEP: u64 = 2 << 20;
+        for steps in (1..self.0.metadata()?.len() / STEP).rev() {
+            let started = Instant::now();
+            self.0.set_len(steps * STEP)?;
+            self.0.sync_data()?;
+            thread::sleep(started.elapsed());
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Spool {
+    fn drop(&mut self) {
+        // Closing the file frees the rest.
+        let _ = self.free();
+    }
 }
 
 /// Counts the bytes that are read.

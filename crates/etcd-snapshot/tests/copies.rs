@@ -39,6 +39,10 @@ fn filled(directory: &Path) -> Storage {
     batch.put(Bucket::META, "term", 3u64.to_be_bytes().to_vec());
     batch.put(Bucket::META, "confState", r#"{"voters":[1],"auto_leave":false}"#);
     batch.put(Bucket::CLUSTER, "clusterVersion", "3.7.0");
+    for (id, is_learner) in [(1, false), (2, false), (3, true)] {
+        let member = format!(r#"{{"id":{id},"peerURLs":["http://m{id}:2380"],"isLearner":{is_learner}}}"#);
+        batch.put(Bucket::MEMBERS, id.to_string(), member);
+    }
     batch.put(Bucket::V2, "n/a", "a key of the v2 API");
     storage.write(batch).unwrap();
     storage
@@ -122,6 +126,17 @@ fn a_received_database_of_this_server_is_stored_unchanged() {
     assert_eq!(receive(&path, &metadata(42), &mut stream.as_slice()).unwrap().bytes, stream.len() as u64);
     let received = Storage::open(Options::new(&path)).unwrap();
     assert!(content(&received.snapshot().unwrap()) == content(&storage.snapshot().unwrap()));
+}
+
+#[test]
+fn a_database_that_has_missed_a_promotion_is_refused() {
+    let directory = tempfile::tempdir().unwrap();
+    let mut file = Vec::new();
+    for_go(&filled(directory.path())).write_to(&mut file).unwrap();
+    let conf_state = Some(ConfState { voters: vec![1, 2, 3], ..ConfState::default() });
+    let promoted = SnapshotMetadata { conf_state, ..metadata(42) };
+    let error = receive(&directory.path().join("received"), &promoted, &mut file.as_slice()).unwrap_err();
+    assert!(matches!(error, CopyError::StaleMember { id } if id.get() == 3), "{error}");
 }
 
 #[test]

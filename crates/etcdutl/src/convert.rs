@@ -9,9 +9,11 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, bail};
 use etcd_apply::records::{self, CLUSTER_VERSION_KEY, Record};
 use etcd_apply::{Envelope, Request};
-use etcd_membership::{Cluster, ClusterVersion};
+use etcd_membership::{Cluster, ClusterVersion, MemberId};
 use etcd_proto::prost::Message as _;
-use etcd_proto::raftpb::{self, Entry, EntryType, HardState, SnapshotMetadata};
+use etcd_proto::raftpb::{
+    self, ConfChange, ConfChangeType, ConfState, Entry, EntryType, HardState, SnapshotMetadata,
+};
 use etcd_proto::{etcdserverpb, snappb, walpb};
 use etcd_snapshot::{BoltFile, Content, Rows as _};
 use etcd_storage::{Bucket, Syncs};
@@ -191,6 +193,11 @@ impl State {
         let index = database.applied()?;
         let term = term(database, index, &log)?;
         let cluster = etcd_snapshot::cluster(database)?;
+        if database.kind() == Kind::Go
+            && let Some(logged) = logged_members(&log, index, &cluster)?
+        {
+            etcd_snapshot::check_members(&cluster, &logged)?;
+        }
         let conf_state = Some(etcd_snapshot::conf_state(&cluster));
         Ok(Self { mark: walpb::Snapshot { index, term, conf_state }, cluster, log })
     }
@@ -236,6 +243,32 @@ impl State {
         file.write_all(&snapshot.encode_to_vec())?;
         Ok(file.sync_all()?)
     }
+}
+
+/// Returns Raft's configuration at `index`, according to the log. Returns `None` if its mark is from etcd 3.4, which wrote
+/// no configuration. The log also contains refused additions, so only those of members in `cluster` count.
+fn logged_members(log: &Recovered, index: u64, cluster: &Cluster) -> Result<Option<ConfState>> {
+    let first = (log.mark.index == 0).then(ConfState::default);
+    let Some(mut state) = log.mark.conf_state.clone().or(first) else { return Ok(None) };
+    let applied = log.entries.iter().filter(|entry| entry.index > log.mark.index && entry.index <= index);
+    for entry in applied.filter(|entry| entry.r#type() == EntryType::EntryConfChange) {
+        let change = ConfChange::decode(entry.data.clone())?;
+        let id = change.node_id;
+        let may_be_added = cluster.member(MemberId::new(id)).is_some() && !state.voters.contains(&id);
+        match change.r#type() {
+            ConfChangeType::ConfChangeAddLearnerNode if may_be_added => state.learners.push(id),
+            ConfChangeType::ConfChangeAddNode if may_be_added => {
+                state.learners.retain(|other| *other != id);
+                state.voters.push(id);
+            }
+            ConfChangeType::ConfChangeRemoveNode => {
+                state.learners.retain(|other| *other != id);
+                state.voters.retain(|other| *other != id);
+            }
+            _ => {}
+        }
+    }
+    Ok(Some(state))
 }
 
 /// Returns the term of the last applied entry. The databases of versions before 3.5 do not contain it.

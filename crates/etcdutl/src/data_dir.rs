@@ -76,7 +76,8 @@ impl DataDir {
     pub(crate) fn stage(&self, wal_dir: Option<&Path>) -> Result<Staged> {
         let member = StagedDir::new(self.member());
         let wal = wal_dir.filter(|path| *path != self.member().join("wal"));
-        let wal = wal.map(|path| StagedDir::new(path.to_owned()));
+        // Replacing a symbolic link would move the log away from its disk. A new directory does not exist yet.
+        let wal = wal.map(|path| StagedDir::new(path.canonicalize().unwrap_or_else(|_| path.to_owned())));
         for dir in wal.iter().chain([&member]) {
             remove(&dir.unfinished)?;
         }
@@ -148,8 +149,8 @@ impl StagedDir {
 /// Swaps the new directory with the old one, atomically if the file system supports it. The old one is then at
 /// `kept`.
 ///
-/// The name `between` has the new directory just before the swap, and the old one just after it. So it must not say
-/// which one it is. It is also not the temporary name, because the next conversion removes that directory.
+/// `between` holds the new data before the swap and the old data after it, so its name is neutral.
+/// It is not the temporary name, because the next conversion removes that directory.
 fn exchange(dir: &StagedDir, between: &Path, kept: &Path) -> io::Result<()> {
     let StagedDir { name, unfinished } = dir;
     if kept.try_exists()? {

@@ -81,3 +81,53 @@ fn a_later_entry_with_a_higher_version_is_not_ignored() {
     assert!(error.starts_with(&start), "{error}");
     assert_eq!(stopped.convert(None), Ok("3.7".to_owned()));
 }
+
+#[test]
+fn members_that_differ_from_the_log_are_found() {
+    use ConfChangeType::{
+        ConfChangeAddLearnerNode as Learner, ConfChangeAddNode as Voter, ConfChangeRemoveNode as Remove,
+    };
+
+    let stopped = Stopped::new();
+    let member = stopped.data_dir().join("member");
+    let (_wal, mut log) =
+        Wal::open(Arc::new(FsDisk), &member.join("wal"), Options::default(), u64::MAX).unwrap();
+    let database = Database::open(&member.join("snap/db"), LockTimeout(Duration::from_secs(10))).unwrap();
+    let stored = etcd_snapshot::cluster(&database).unwrap();
+    let first = stored.members().next().unwrap();
+    let index = log.mark.index + 1;
+    // The changes of member 7, and whether the database has it as a learner.
+    for (changes, is_learner, is_valid) in [
+        (&[Learner][..], Some(true), true),
+        (&[Learner, Voter], Some(false), true),
+        (&[Voter, Remove], None, true),
+        (&[Voter], None, true),
+        (&[Learner, Voter], Some(true), false),
+        (&[Voter, Remove], Some(false), false),
+        (&[], Some(false), false),
+    ] {
+        let entry = |kind: &ConfChangeType| {
+            let change = ConfChange { r#type: *kind as i32, node_id: 7, ..ConfChange::default() };
+            Entry {
+                r#type: EntryType::EntryConfChange as i32,
+                term: 1,
+                index,
+                data: change.encode_to_vec().into(),
+            }
+        };
+        log.entries = changes.iter().map(entry).collect();
+        let mut members = vec![first.clone()];
+        members.extend(is_learner.map(|is_learner| etcd_membership::Member {
+            id: MemberId::new(7),
+            is_learner,
+            ..first.clone()
+        }));
+        let cluster = Cluster::new(stored.id(), members);
+        let logged = logged_members(&log, index, &cluster).unwrap().unwrap();
+        assert_eq!(
+            etcd_snapshot::check_members(&cluster, &logged).is_ok(),
+            is_valid,
+            "{changes:?}, {is_learner:?}"
+        );
+    }
+}
