@@ -1,9 +1,11 @@
 //! `etcdutl` is killed while it writes a member. There is always a whole database under the final name, or none.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io::Read as _;
+use std::os::unix::fs::{MetadataExt as _, symlink};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 
 use etcd_it::{Ctl, etcdutl, is_go_3_4, runtime};
 use etcd_testkit::Signal;
@@ -11,8 +13,8 @@ use etcd_testkit::Signal;
 use crate::load::put_many;
 use crate::lone::Lone;
 
-/// The tool is killed when it has written this many eighths of the data, and a bit later.
-const EIGHTHS: u64 = 8;
+/// The tool is killed when it starts, and after each quarter of the data.
+const QUARTERS: u64 = 4;
 
 fn utl(arguments: &[&str]) -> Command {
     let mut command = Command::new(etcdutl());
@@ -26,19 +28,23 @@ fn hash(database: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// The bytes in a directory, with all that is below.
-fn size(path: &Path) -> u64 {
-    let Ok(entries) = fs::read_dir(path) else { return fs::metadata(path).map_or(0, |file| file.len()) };
-    entries.flatten().map(|entry| size(&entry.path())).sum()
-}
-
-/// Kills the tool when `directory` has this size, unless it ends before.
-fn kill_at(mut tool: Child, directory: &Path, bytes: u64) {
-    while size(directory) < bytes && tool.try_wait().unwrap().is_none() {
+/// Runs the tool, and kills it when the new database in `data_dir` has this size on the disk, unless the tool ends before.
+/// Returns whether it has left an unfinished database.
+fn kill_at(arguments: &[&str], data_dir: &Path, bytes: u64) -> bool {
+    let database = data_dir.join("member.unfinished/snap/db");
+    let mut tool = utl(arguments).spawn().unwrap();
+    let size = || fs::metadata(&database).map_or(0, |file| file.blocks() * 512);
+    while size() < bytes && tool.try_wait().unwrap().is_none() {
         std::thread::yield_now();
     }
     let _ended = tool.kill();
     tool.wait().unwrap();
+    database.exists()
+}
+
+fn finish(arguments: &[&str]) {
+    let output = utl(arguments).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// Checks that the name of each kept directory tells the type of its database.
@@ -77,29 +83,33 @@ fn a_conversion_or_a_restore_can_be_killed_at_any_time() {
     let database = data_dir.join("member/snap/db");
     let (expected, whole) = (hash(&database), fs::metadata(&backup).unwrap().len());
 
-    for eighth in 0..=EIGHTHS + 1 {
-        let to = if is_of_go_etcd(&database) { "rust" } else { "go" };
-        let arguments = ["convert", "--to", to, "--data-dir", data_dir.to_str().unwrap()];
-        let tool = utl(&arguments).spawn().unwrap();
-        kill_at(tool, &data_dir.join("member.unfinished"), whole * eighth / EIGHTHS);
-        assert_eq!(hash(&database), expected, "killed at {eighth} eighths");
-        check_names(data_dir);
+    let mut interrupted = BTreeSet::new();
+    for quarter in 0..=QUARTERS {
+        let bytes = whole * quarter / QUARTERS;
+        for to in ["go", "rust"] {
+            let arguments = ["convert", "--to", to, "--data-dir", data_dir.to_str().unwrap()];
+            interrupted.extend(kill_at(&arguments, data_dir, bytes).then_some(to));
+            assert_eq!(hash(&database), expected, "killed at {quarter} quarters");
+            check_names(data_dir);
+            if is_of_go_etcd(&database) != (to == "go") {
+                finish(&arguments);
+            }
+        }
 
-        let restored = lone.scratch.join(&format!("restored-{eighth}"));
+        let restored = lone.scratch.join(&format!("restored-{quarter}"));
         let member = restored.join("member/snap/db");
         let arguments = ["snapshot", "restore", &backup, "--data-dir", restored.to_str().unwrap()];
-        let tool = utl(&arguments).spawn().unwrap();
-        kill_at(tool, &restored, whole * eighth / EIGHTHS);
+        interrupted.extend(kill_at(&arguments, &restored, bytes).then_some("restore"));
         if !member.exists() {
-            let again = utl(&arguments).output().unwrap();
-            assert!(again.status.success(), "{}", String::from_utf8_lossy(&again.stderr));
+            finish(&arguments);
         }
-        assert_eq!(hash(&member), expected, "killed at {eighth} eighths");
+        assert_eq!(hash(&member), expected, "killed at {quarter} quarters");
     }
-    if is_of_go_etcd(&database) {
-        let arguments = ["convert", "--to=rust", "--data-dir", data_dir.to_str().unwrap()];
-        assert!(utl(&arguments).status().unwrap().success());
-    }
+    assert_eq!(
+        interrupted,
+        ["go", "restore", "rust"].into(),
+        "these were killed while they wrote a database"
+    );
     let _server = lone.start();
     assert_eq!(ctl.ok(&["get", "k/7", "--print-value-only"]).trim_end().len(), 8000);
 }
@@ -120,6 +130,10 @@ fn a_conversion_with_a_separate_log_can_be_repeated() {
     running.signal(Signal::TERM);
     let _ended = running.wait();
 
+    let other_disk = lone.scratch.join("other-disk");
+    fs::rename(&wal, &other_disk).unwrap();
+    symlink(&other_disk, &wal).unwrap();
+
     let (data_dir, member) = (&lone.spec.data_dir, lone.spec.data_dir.join("member"));
     let expected = hash(&member.join("snap/db"));
     for to in ["go", "rust"] {
@@ -139,6 +153,7 @@ fn a_conversion_with_a_separate_log_can_be_repeated() {
         assert_eq!(is_of_go_etcd(&member.join("snap/db")), to == "go");
         assert_eq!(hash(&member.join("snap/db")), expected);
     }
+    assert_eq!(fs::read_link(&wal).unwrap(), other_disk);
     let _running = start();
     assert_eq!(ctl.ok(&["get", "a"]), "a\n1\n");
 }

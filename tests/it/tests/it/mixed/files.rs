@@ -73,7 +73,7 @@ fn a_backup_goes_from_each_kind_to_the_other() {
         running.signal(Signal::TERM);
         let _ended = running.wait();
 
-        // And back, as it is. This server has given the new cluster its own version.
+        // Convert back. A cluster that was restored here has version 3.7, so lower it.
         let kind: &[&str] = if *from == go { &["--to=go", "--target-version=3.5"] } else { &["--to=rust"] };
         let _converted = run(&etcdutl(), &[&["convert", "--data-dir", &raised], kind].concat());
         let _running = lone.start_program_with(from, &["--data-dir", &raised]);
@@ -96,9 +96,15 @@ fn a_database_that_was_copied_from_a_running_go_etcd_is_restored() {
     let database = lone.scratch.join("copy.db");
     std::fs::copy(lone.spec.data_dir.join("member/snap/db"), &database).unwrap();
     drop(running);
-    let restored = lone.scratch.text("restored");
-    restore(&etcdutl(), &lone, database.to_str().unwrap(), &restored, &["--skip-hash-check"]);
-    let _smaller = run(&etcdutl(), &["defrag", "--data-dir", &restored]);
-    let _running = lone.start_program_with(&server(), &["--data-dir", &restored]);
-    assert_eq!(runtime.block_on(hash_kv(url, 0)).unwrap(), hash);
+    let _smaller =
+        run(&go.with_file_name("etcdutl"), &["defrag", "--data-dir", lone.spec.data_dir.to_str().unwrap()]);
+    for (name, database) in
+        [("copied", database), ("defragmented", lone.spec.data_dir.join("member/snap/db"))]
+    {
+        let restored = lone.scratch.text(name);
+        restore(&etcdutl(), &lone, database.to_str().unwrap(), &restored, &["--skip-hash-check"]);
+        let _smaller = run(&etcdutl(), &["defrag", "--data-dir", &restored]);
+        let _running = lone.start_program_with(&server(), &["--data-dir", &restored]);
+        assert_eq!(runtime.block_on(hash_kv(url.clone(), 0)).unwrap(), hash, "{name}");
+    }
 }

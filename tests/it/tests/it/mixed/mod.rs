@@ -10,7 +10,7 @@ mod writers;
 use std::path::Path;
 use std::process::Command;
 
-use etcd_it::{DEADLINE, etcdutl, peer_etcd, runtime, server};
+use etcd_it::{Ctl, DEADLINE, etcdctl, etcdutl, peer_etcd, runtime, server};
 use etcd_testkit::wait_until;
 
 use crate::kill9::assert_nothing_lost;
@@ -153,6 +153,24 @@ fn a_member_that_was_killed_during_a_snapshot_can_join_later() {
     cluster.start(new, &server(), "existing");
     cluster.wait_for_health(new);
     cluster.assert_equal_hashes(&runtime);
+}
+
+/// Go's etcd 3.7 would crash at the first entries of this log, which are from 3.5.
+#[test]
+fn a_member_that_joins_after_the_version_was_increased_gets_a_snapshot() {
+    let Some(go) = peer_etcd() else { return };
+    let mut cluster = led_by_ours(&go);
+    cluster.remove(0);
+    let ctl = Ctl::with_program(etcdctl(), &[&cluster.spec(1).client_url()]);
+    wait_until("the version to increase", DEADLINE, || {
+        let _cancelled = ctl.run(&["downgrade", "cancel"]);
+        let version = cluster.probe(1).version().map_err(|error| error.to_string())?.cluster;
+        if version.starts_with("3.7") { Ok(()) } else { Err(version) }
+    })
+    .unwrap();
+    let new = cluster.add(&server());
+    assert!(cluster.output(new).contains("applied snapshot"), "no snapshot:\n{}", cluster.output(new));
+    cluster.assert_equal_hashes(&runtime());
 }
 
 /// Starts a cluster with one member of Go's etcd and two of this server. One of the latter is the leader.
