@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use crate::connection::Client;
 use crate::keys::Random;
 use crate::list::write_while;
-use crate::load::{Call, Load};
+use crate::load::{Call, Kind, Load};
 use crate::measures::Measures;
 use crate::options::Run;
 use crate::progress::Progress;
@@ -42,17 +42,24 @@ pub(crate) fn measure(target: &Target, load: &Load, run: &Run, label: &str) -> a
             let client = Client::connect(address, target.is_tls).await?;
             writers.spawn(write_large(client, value.clone(), Arc::clone(&left)));
         }
-        let before = CostMeter::begin(target)?;
-        let (measures, written) = write_while(&small, rate, async {
+        let mut wait_for_writers = async || {
             while let Some(ended) = writers.join_next().await {
-                ended.context("a client panicked")??;
+                ended.context("a client panicked")?.context("a large put failed")?;
                 progress.show(1.0, total);
             }
+            anyhow::Ok(())
+        };
+        if load.kind == (Kind::Beside { afterwards: true }) {
+            wait_for_writers().await?;
+        }
+        let before = CostMeter::begin(target)?;
+        let (measures, written) = write_while(&small, rate, async {
+            wait_for_writers().await?;
             tokio::time::sleep(AFTERWARDS).await;
             anyhow::Ok(())
         })
         .await?;
-        written.context("a large put failed")?;
+        written?;
         Ok(before.end(target)?.complete(measures))
     })
 }

@@ -16,6 +16,8 @@ const LATE: usize = 2;
 /// Flags to keep only a few log entries, so that this member needs a snapshot. Go's etcd only knows the old name of the
 /// second one.
 const SHORT_LOGS: [&str; 2] = ["--snapshot-count=1000", "--experimental-snapshot-catchup-entries=100"];
+/// Puts alone are measured this many times. In some of them, the members still remove the logs of the filled keys.
+const PERIODS: usize = 5;
 /// A member that gets its database slowly is not an error.
 const DEADLINE: std::time::Duration = std::time::Duration::from_secs(1800);
 
@@ -43,11 +45,14 @@ pub(crate) fn run(options: &CatchUp) -> anyhow::Result<()> {
 
     let alone = runtime.block_on(async {
         let client = Client::connect(&address, false).await?;
-        // The disk is still busy with the filled keys, so this time is not measured.
-        write_while(&client, options.rate, tokio::time::sleep(options.time())).await?;
-        write_while(&client, options.rate, tokio::time::sleep(options.time())).await
+        let mut periods = Vec::new();
+        for _period in 0..PERIODS {
+            periods.push(write_while(&client, options.rate, tokio::time::sleep(options.time())).await?.0);
+        }
+        periods.iter().for_each(|puts| show("alone", puts));
+        periods.sort_by(|one, other| one.latency_ms[2].total_cmp(&other.latency_ms[2]));
+        anyhow::Ok(periods.swap_remove(PERIODS / 2))
     })?;
-    show("alone", &alone.0);
     let during = std::thread::scope(|scope| {
         let (done, is_done) = oneshot::channel();
         let cluster = &mut cluster;
@@ -70,8 +75,8 @@ pub(crate) fn run(options: &CatchUp) -> anyhow::Result<()> {
     ensure!(snapshots >= 1.0, "the member was caught up without a snapshot");
     println!("the member was healthy after {:.1} s", during.0.seconds);
     println!(
-        "p99 of puts meanwhile, relative to puts alone: {:.2} ×",
-        during.0.latency_ms[2] / alone.0.latency_ms[2]
+        "p99 of puts meanwhile, relative to the median of puts alone: {:.2} ×",
+        during.0.latency_ms[2] / alone.latency_ms[2]
     );
     drop((cluster, directory));
     Ok(())

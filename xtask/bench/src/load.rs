@@ -57,7 +57,10 @@ pub(crate) enum Kind {
     /// Puts on the leader. The time is measured until a follower has them.
     Lag,
     /// Small puts at a constant rate, while other clients write large values.
-    Beside,
+    Beside {
+        /// Whether the small puts begin when the last large value is written.
+        afterwards: bool,
+    },
     /// Renewals of leases. `key_space` is their number, and each client has its own stream.
     KeepAlive,
 }
@@ -112,7 +115,8 @@ impl Load {
                 format!("watch, events of one key for {watchers} watchers on {streams} streams")
             }
             Kind::Lag => "time until a follower has a put".to_owned(),
-            Kind::Beside => "small puts while others write large values".to_owned(),
+            Kind::Beside { afterwards: true } => "small puts right after large values".to_owned(),
+            Kind::Beside { afterwards: false } => "small puts while others write large values".to_owned(),
             Kind::KeepAlive => format!("keep-alive of {} leases", self.key_space),
         };
         let plural = |count: u64, word: &str| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
@@ -135,7 +139,7 @@ impl Load {
     pub(crate) fn call(&self, keys: &Keys, value: &Bytes, random: &mut Random) -> Call {
         let pick = random.below(self.key_space);
         match self.kind {
-            Kind::Put | Kind::Watch { .. } | Kind::Lag | Kind::Beside => {
+            Kind::Put | Kind::Watch { .. } | Kind::Lag | Kind::Beside { .. } => {
                 Call::Put(put(keys.key(pick), value))
             }
             Kind::Range { serializable, keys: 1 } => Call::Range(range(keys.key(pick), serializable)),

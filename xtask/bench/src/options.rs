@@ -55,6 +55,8 @@ pub(crate) enum Command {
     Failover(Failover),
     /// Run all loads of docs/benchmarks.md and print the tables as Markdown
     Suite(Suite),
+    /// Record which functions a member runs, and update their order in release builds; needs valgrind
+    CodeOrder(Run),
 }
 
 #[derive(Debug, Args)]
@@ -149,6 +151,9 @@ pub(crate) struct Beside {
     /// Large values in a round
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u64).range(1..))]
     total: u64,
+    /// Begin the small puts when the last large value is written
+    #[arg(long)]
+    afterwards: bool,
     /// Small puts per second
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     rate: u64,
@@ -323,7 +328,7 @@ impl Lag {
 impl Beside {
     pub(crate) fn into_beside(self) -> Job {
         let load = Load {
-            kind: Kind::Beside,
+            kind: Kind::Beside { afterwards: self.afterwards },
             clients: self.clients,
             connections: self.clients,
             key_size: 8,

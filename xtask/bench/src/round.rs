@@ -39,7 +39,7 @@ pub(crate) fn measure(target: &Target, load: &Load, run: &Run, label: &str) -> a
             return watch::measure(target, load, watchers, streams, run, label);
         }
         Kind::Lag => return lag::measure(target, load, run, label),
-        Kind::Beside => return beside::measure(target, load, run, label),
+        Kind::Beside { .. } => return beside::measure(target, load, run, label),
         _ => {}
     }
     let mut workers = connect(target, load, run)?;

@@ -20,7 +20,7 @@ pub(crate) fn run(options: &Suite) -> anyhow::Result<()> {
     compare::write_json(&options.run, &comparisons)
 }
 
-fn loads(total: u64) -> [Load; 8] {
+pub(crate) fn loads(total: u64) -> [Load; 8] {
     let many = |kind| Load {
         kind,
         clients: 1000,
