@@ -63,6 +63,8 @@ impl<A> Recorded<A> {
 #[expect(unsafe_code, reason = "only an allocator sees all allocations")]
 // SAFETY: all memory is that of the inner allocator, with unchanged arguments.
 unsafe impl<A: GlobalAlloc> GlobalAlloc for Recorded<A> {
+    // The program has thousands of calls, and would have as many copies.
+    #[inline(never)]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller keeps the rules of this function, which are the same.
         let memory = unsafe { self.0.alloc(layout) };
@@ -77,6 +79,7 @@ unsafe impl<A: GlobalAlloc> GlobalAlloc for Recorded<A> {
         memory
     }
 
+    #[inline(never)]
     unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
         // Before the memory can be allocated again.
         freed(memory);
@@ -103,10 +106,22 @@ pub(super) fn is_recording() -> bool {
     IS_RECORDING.load(Ordering::Relaxed)
 }
 
+#[inline]
 fn allocated(memory: *mut u8, size: usize) {
-    if !is_recording() || memory.is_null() {
-        return;
+    if is_recording() && !memory.is_null() {
+        sample(memory, size);
     }
+}
+
+#[inline]
+fn freed(memory: *mut u8) {
+    if is_recording() {
+        forget(memory);
+    }
+}
+
+#[cold]
+fn sample(memory: *mut u8, size: usize) {
     let left = LEFT.get();
     if size < left {
         LEFT.set(left - size);
@@ -120,8 +135,9 @@ fn allocated(memory: *mut u8, size: usize) {
     });
 }
 
-fn freed(memory: *mut u8) {
-    if !is_recording() || filter(memory).load(Ordering::Relaxed) == 0 {
+#[cold]
+fn forget(memory: *mut u8) {
+    if filter(memory).load(Ordering::Relaxed) == 0 {
         return;
     }
     record(|| {
