@@ -1,11 +1,10 @@
 //! Runs cargo.
 
 use std::ffi::OsString;
-use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use anyhow::{Context as _, bail};
-use serde_json::Value;
 
 use crate::paths;
 
@@ -28,8 +27,6 @@ pub fn cargo(words: &[&str]) -> Command {
 const PACKAGES: [&str; 6] =
     ["etcd-server", "etcdctl", "etcdutl", "etcd-discovery-service", "xtask-cluster", "xtask-codegen"];
 
-const FORMAT: &str = "--message-format=json-render-diagnostics";
-
 /// Builds programs of this workspace, and returns their paths in the same order. cargo prints its progress to the
 /// terminal.
 ///
@@ -40,10 +37,10 @@ pub fn build<const N: usize>(
     profile: &str,
     features: &str,
 ) -> anyhow::Result<[PathBuf; N]> {
-    let mut words = vec!["build", FORMAT, "--profile", profile, "--features", features];
+    let mut words = vec!["build", "--profile", profile, "--features", features];
     PACKAGES.iter().for_each(|package| words.extend(["--package", package]));
     programs.iter().for_each(|program| words.extend(["--bin", program]));
-    find(programs, &messages(cargo(&words))?)
+    run(cargo(&words), programs, profile)
 }
 
 /// Builds the whole workspace with its tests, which then need not be compiled again. Returns the paths of `programs`.
@@ -55,18 +52,9 @@ pub fn build_all<const N: usize>(
     features: &str,
     environment: &[(&str, PathBuf)],
 ) -> anyhow::Result<[PathBuf; N]> {
-    let mut command = cargo(&["build", FORMAT, "--workspace", "--all-targets", "--features", features]);
+    let mut command = cargo(&["build", "--workspace", "--all-targets", "--features", features]);
     command.envs(environment.iter().map(|(name, value)| (name, value)));
-    find(programs, &messages(command)?)
-}
-
-/// Returns the paths of programs that cargo has built.
-fn find<const N: usize>(programs: [&str; N], messages: &str) -> anyhow::Result<[PathBuf; N]> {
-    let mut paths = [const { PathBuf::new() }; N];
-    for (path, name) in paths.iter_mut().zip(programs) {
-        *path = executable(messages, name)?;
-    }
-    Ok(paths)
+    run(command, programs, "dev")
 }
 
 /// Builds one program with arguments for the compiler. They affect only the program, not its libraries.
@@ -74,46 +62,33 @@ fn find<const N: usize>(programs: [&str; N], messages: &str) -> anyhow::Result<[
 /// # Errors
 /// Like [`build`].
 pub fn build_with_flags(package: &str, name: &str, profile: &str, flags: &[&str]) -> anyhow::Result<PathBuf> {
-    let words = ["rustc", FORMAT, "--package", package, "--bin", name, "--profile", profile, "--"];
-    executable(&messages(cargo(&[&words, flags].concat()))?, name)
+    let words = ["rustc", "--package", package, "--bin", name, "--profile", profile, "--"];
+    let [path] = run(cargo(&[&words, flags].concat()), [name], profile)?;
+    Ok(path)
 }
 
-/// Runs cargo, and returns its messages about what it has built.
-fn messages(mut command: Command) -> anyhow::Result<String> {
-    let output = command.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
-    if !output.status.success() {
+/// Runs cargo, and returns the paths of the programs that it builds with this profile.
+fn run<const N: usize>(
+    mut command: Command,
+    programs: [&str; N],
+    profile: &str,
+) -> anyhow::Result<[PathBuf; N]> {
+    if !command.status().context("cannot run cargo")?.success() {
         let words: Vec<_> = command.get_args().map(|word| word.to_string_lossy()).collect();
         bail!("`cargo {}` failed", words.join(" "));
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-}
-
-/// Returns the output of `cargo metadata` for the packages of this workspace.
-///
-/// # Errors
-/// If cargo fails, or its output is not JSON.
-pub fn metadata() -> anyhow::Result<Value> {
-    let output = cargo(&["metadata", "--format-version", "1", "--no-deps"])
-        .stderr(Stdio::inherit())
-        .output()
-        .context("cannot run cargo metadata")?;
-    if !output.status.success() {
-        bail!("`cargo metadata` failed");
+    let own = std::env::current_exe().context("cannot find this program")?;
+    let paths = programs.map(|name| beside(&own, profile, name));
+    match paths.iter().find(|path| !path.is_file()) {
+        Some(missing) => bail!("cargo did not build {}", missing.display()),
+        None => Ok(paths),
     }
-    serde_json::from_slice(&output.stdout).context("cannot read the output of cargo metadata")
 }
 
-/// Finds the path of the program `name` in cargo's messages.
-fn executable(messages: &str, name: &str) -> anyhow::Result<PathBuf> {
-    let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    let mut paths = messages.filter_map(|message| {
-        // The tests of a program are another executable with its name.
-        let is_it = message["reason"] == "compiler-artifact"
-            && message["target"]["name"] == name
-            && message["profile"]["test"] != true;
-        is_it.then(|| message["executable"].as_str().map(PathBuf::from)).flatten()
-    });
-    paths.next_back().with_context(|| format!("cargo built no program called {name}"))
+/// Returns the path of a program in the same target directory as the program `own`.
+fn beside(own: &Path, profile: &str, name: &str) -> PathBuf {
+    let directory = if profile == "dev" { "debug" } else { profile };
+    own.parent().unwrap_or(own).with_file_name(directory).join(name)
 }
 
 #[cfg(test)]
@@ -121,14 +96,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_executable_is_found_among_other_messages() {
-        let messages = r#"{"reason":"compiler-artifact","target":{"name":"etcd"},"executable":null}
-not json
-{"reason":"compiler-artifact","target":{"name":"other"},"executable":"/t/other"}
-{"reason":"compiler-artifact","target":{"name":"etcd"},"profile":{"test":false},"executable":"/t/etcd"}
-{"reason":"compiler-artifact","target":{"name":"etcd"},"profile":{"test":true},"executable":"/t/deps/etcd-1"}
-{"reason":"build-finished","success":true}"#;
-        assert_eq!(executable(messages, "etcd").unwrap(), PathBuf::from("/t/etcd"));
-        assert!(executable(messages, "missing").is_err());
+    fn each_profile_has_its_directory() {
+        assert_eq!(beside(Path::new("/t/debug/xtask"), "cluster", "etcd"), Path::new("/t/cluster/etcd"));
+        assert_eq!(beside(Path::new("/t/cluster/xtask-cluster"), "dev", "etcd"), Path::new("/t/debug/etcd"));
     }
 }

@@ -1,74 +1,28 @@
-//! `cargo xtask`: the commands for developers. It compiles quickly, because it does not link the server.
-#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line tool")]
+//! `cargo xtask`: builds and runs the program that has the command. So no command waits for the libraries of another one.
+#![expect(clippy::print_stderr, reason = "a command-line tool")]
 
-mod bench;
-mod ci;
-mod cluster;
-mod dist;
-mod peers;
-mod steps;
-mod test;
-mod tidy;
+use std::convert::Infallible;
+use std::ffi::OsString;
+use std::os::unix::process::CommandExt as _;
+use std::process::{Command, ExitCode};
 
-use std::process::ExitCode;
-
-use clap::{Parser, Subcommand};
-use xtask::{cargo, paths, table};
-
-/// Commands for developers: local clusters, tests, checks, code generation, benchmarks.
-#[derive(Debug, Parser)]
-#[command(name = "cargo xtask", bin_name = "cargo xtask", max_term_width = 100)]
-struct Cli {
-    #[command(subcommand)]
-    command: Command,
-}
-
-#[derive(Debug, Subcommand)]
-enum Command {
-    /// Run a cluster of real members on this machine
-    Cluster(cluster::Options),
-    /// Create CAs and certificates for members on real hosts
-    Certs(cluster::Options),
-    /// Fetch a newer etcd from Debian into target/, for tests of mixed clusters
-    Peers,
-    /// Run all tests
-    Test(test::Options),
-    /// Run all checks that a change must pass before it is merged
-    Ci(ci::Options),
-    /// Check imports between crates, file headers, versions, manifests and sleeps in tests
-    Tidy,
-    /// Generate the Rust code of etcd-proto
-    Codegen {
-        /// Only check that the committed code is up to date
-        #[arg(long)]
-        check: bool,
-    },
-    /// Generate docs/flags.md and docs/metrics.md
-    Reference,
-    /// Build the release archive and the Debian packages
-    Dist(dist::Options),
-    /// Measure the performance of a cluster, or compare it with another etcd
-    Bench(bench::Options),
-}
+use anyhow::Context as _;
+use xtask::cargo;
 
 fn main() -> ExitCode {
-    let outcome = match Cli::parse().command {
-        Command::Cluster(arguments) => cluster::run("cluster", &arguments),
-        Command::Certs(arguments) => cluster::run("certs", &arguments),
-        Command::Peers => peers::run(),
-        Command::Test(options) => test::run(&options),
-        Command::Ci(options) => ci::run(&options),
-        Command::Tidy => tidy::run(),
-        Command::Codegen { check } => steps::check(ci::codegen(check)).map(|()| ExitCode::SUCCESS),
-        Command::Reference => test::write_reference(),
-        Command::Dist(options) => dist::run(&options),
-        Command::Bench(options) => bench::run(&options),
+    let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
+    let Err(error) = run(&arguments);
+    eprintln!("error: {error:#}");
+    ExitCode::FAILURE
+}
+
+fn run(arguments: &[OsString]) -> anyhow::Result<Infallible> {
+    let [program] = match arguments.first().and_then(|command| command.to_str()) {
+        // It needs many libraries of the server. With the server's profile, they are compiled once.
+        Some("cluster" | "certs") => cargo::build(["xtask-cluster"], "cluster", "")?,
+        _ => [cargo::build_with_flags("xtask-tasks", "xtask-tasks", "dev", &[])?],
     };
-    match outcome {
-        Ok(code) => code,
-        Err(error) => {
-            eprintln!("error: {error:#}");
-            ExitCode::FAILURE
-        }
-    }
+    // It replaces this process, so that it gets all signals.
+    let error = Command::new(&program).args(arguments).exec();
+    Err(error).with_context(|| format!("cannot run {}", program.display()))
 }

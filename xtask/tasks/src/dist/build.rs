@@ -15,7 +15,7 @@ pub(super) fn build(output: &Path, profile: &str) -> anyhow::Result<PathBuf> {
     std::fs::create_dir_all(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
     let object = directory.join("static.o");
     let mut compiler = Command::new(std::env::var_os("CC").unwrap_or_else(|| "cc".into()));
-    let source = paths::root().join("xtask/src/dist/static.c");
+    let source = paths::root().join("xtask/tasks/src/dist/static.c");
     compiler.args(["-O2", "-fPIC", "-c"]).arg(source).arg("-o").arg(&object);
     check(compiler)?;
 

@@ -6,8 +6,8 @@ use std::process::{Command, ExitCode};
 
 use anyhow::{Context as _, bail};
 
+use crate::paths;
 use crate::steps::check;
-use crate::{cargo, paths};
 
 /// Debian's release after the stable one. It has etcd 3.5; older ones have 3.4, or no `etcdutl`.
 const SUITE: &str = "forky";
@@ -16,7 +16,7 @@ const KEYS: &str = "/usr/share/keyrings/debian-archive-keyring.gpg";
 const PACKAGES: [&str; 2] = ["etcd-server", "etcd-client"];
 
 pub(crate) fn run() -> anyhow::Result<ExitCode> {
-    let directory = directory(&cargo::metadata()?)?;
+    let directory = directory(&crate::metadata::read()?)?;
     if find(&directory).is_none() {
         fetch(&directory).context("cannot fetch etcd from Debian")?;
     }

@@ -100,7 +100,7 @@ fn prepare(options: &Options) -> anyhow::Result<Vec<(&'static str, PathBuf)>> {
         ("ETCD_UTL_BIN", utl),
     ]);
     if std::env::var_os("ETCD_PEER_BIN").is_none() {
-        let peer = peers::find(&peers::directory(&cargo::metadata()?)?);
+        let peer = peers::find(&peers::directory(&crate::metadata::read()?)?);
         environment.extend(peer.map(|path| ("ETCD_PEER_BIN", path)));
     }
     Ok(environment)

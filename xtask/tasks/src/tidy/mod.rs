@@ -14,7 +14,7 @@ use std::process::ExitCode;
 use anyhow::bail;
 
 use self::packages::Package;
-use crate::{cargo, paths};
+use crate::paths;
 
 /// A violation of a rule, and its place.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +52,7 @@ pub(crate) fn run() -> anyhow::Result<ExitCode> {
 
 /// Prints all problems. Fails unless all of them are warnings.
 pub(crate) fn check_workspace() -> anyhow::Result<()> {
-    let packages = packages::parse(&cargo::metadata()?)?;
+    let packages = packages::parse(&crate::metadata::read()?)?;
     let problems = problems(&paths::root(), &packages)?;
     for problem in &problems {
         println!("{problem}");

@@ -14,8 +14,8 @@ use std::process::{Command, ExitCode};
 use anyhow::Context as _;
 use clap::Args;
 
+use crate::paths;
 use crate::steps::check as succeed;
-use crate::{cargo, paths};
 
 /// A program of the release.
 struct Program {
@@ -111,7 +111,7 @@ pub(crate) fn check_static() -> anyhow::Result<()> {
 
 /// Returns the version of the server.
 fn version() -> anyhow::Result<String> {
-    let metadata = cargo::metadata()?;
+    let metadata = crate::metadata::read()?;
     let packages = metadata["packages"].as_array().context("no packages in the output of cargo metadata")?;
     let server =
         packages.iter().find(|package| package["name"] == "etcd-server").context("no etcd-server")?;

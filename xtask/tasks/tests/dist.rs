@@ -21,7 +21,7 @@ fn a_release_has_all_files() {
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().to_str().unwrap();
     let options = ["dist", "--output", place, "--compression=0", "--binaries", binaries.to_str().unwrap()];
-    let printed = output(env!("CARGO_BIN_EXE_xtask"), &options, directory.path());
+    let printed = output(env!("CARGO_BIN_EXE_xtask-tasks"), &options, directory.path());
     assert_eq!(printed.lines().count(), 5, "an archive, three packages, and the checksums: {printed}");
     output("sha256sum", &["--check", "--strict", "SHA256SUMS"], directory.path());
 

@@ -61,7 +61,8 @@ const ANY_BELOW: &[&str] = &["*"];
 /// Programs without a layer. Clients import the wire contracts, but no part of the server.
 const CLIENTS: &[(&str, &[&str])] = &[
     ("etcdctl", &["etcd-cli", "etcd-proto", "etcd-membership", "etcd-tls", "etcd-dns"]),
-    ("xtask", &["etcd-testkit"]),
+    ("xtask", &[]),
+    ("xtask-tasks", &["etcd-testkit", "xtask"]),
     ("xtask-cluster", &["etcd-testkit", "xtask"]),
     ("xtask-codegen", &[]),
     ("etcd-bench", &["etcd-proto", "etcd-testkit", "etcd-tls"]),
@@ -79,7 +80,7 @@ pub(super) fn check(packages: &[Package]) -> Vec<Problem> {
                 problems.push(Problem::new(
                     manifest,
                     1,
-                    "this crate has no layer: add it to `LAYERS` in xtask/src/tidy/layers.rs",
+                    "this crate has no layer: add it to `LAYERS` in xtask/tasks/src/tidy/layers.rs",
                 ));
             }
             continue;

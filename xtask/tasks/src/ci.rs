@@ -87,7 +87,7 @@ fn deny() -> anyhow::Result<()> {
 
 /// Packs all crates of the product, as for a registry. They are not compiled once more.
 fn package() -> anyhow::Result<()> {
-    let metadata = cargo::metadata()?;
+    let metadata = crate::metadata::read()?;
     let mut command = cargo::cargo(&["package", "--quiet", "--no-verify", "--allow-dirty"]);
     for package in metadata["packages"].as_array().into_iter().flatten() {
         // Tools and tests are not published.
