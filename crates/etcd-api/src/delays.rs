@@ -52,7 +52,7 @@ impl Delay {
 }
 
 impl Delays {
-    /// Adds parts to the present call. A replica calls it in the task of the call; elsewhere it does nothing.
+    /// Adds measured delays to the current call. A replica calls it in the task of the call; elsewhere it does nothing.
     pub fn report(self) {
         let _not_in_a_call = PRESENT.try_with(|present| {
             let known = present.get();

@@ -5,7 +5,6 @@
 //! buffer of the exact size. Only `LeaseKeepAlive` and the health service use tonic.
 
 mod admission;
-mod begun;
 mod body;
 mod call;
 mod deadline;
@@ -18,9 +17,9 @@ mod response_sender;
 mod rest;
 mod rpc;
 mod slow;
+mod started_call;
 mod stream;
 
-pub(crate) use begun::StartedCall;
 pub(crate) use body::{Body, trailers};
 pub(crate) use call::{Received, RequestSummary, Unary, answer, answer_range, receive, refuse};
 pub(crate) use health::{HealthService, health};
@@ -30,6 +29,7 @@ pub(crate) use messages::Messages;
 pub(crate) use response_sender::ResponseSender;
 pub(crate) use rpc::Rpc;
 pub(crate) use slow::SlowLog;
+pub(crate) use started_call::StartedCall;
 pub(crate) use stream::{Producer, ServerStream, Sink, answer_stream};
 #[cfg(test)]
 pub(crate) use stream::{Taken, take};

@@ -260,7 +260,7 @@ fn encode_v2(request: &etcdserverpb::Request, buffer: &mut BytesMut) {
 
 /// Returns whether a normal entry can stop a member that joins later with another version of etcd. This is
 /// the case for a change of the cluster version, and for a v2 request in the format of etcd 3.5.
-pub fn is_for_old_members(data: &Bytes) -> bool {
+pub fn can_crash_new_member(data: &Bytes) -> bool {
     let mut rest = data.clone();
     let mut has_header = false;
     while !rest.is_empty() {

@@ -36,7 +36,7 @@ pub use auth::{AuthEvent, AuthLoadError, AuthRequest, AuthState, LeaseKeys};
 pub use conf_change::ConfChangeError;
 pub use conf_state::ConfStateError;
 pub use downgrade::{Downgrade, DowngradeError, DowngradeState};
-pub use envelope::{DecodeError, Envelope, Request, is_for_old_members};
+pub use envelope::{DecodeError, Envelope, Request, can_crash_new_member};
 pub use leases::{LeaseStats, Leases, LoadLeasesError, TTL_BOUNDS};
 pub use machine::{Fatal, Machine, Observer, OpenError, Options, Reconfigure, has_ranges, leaves_out_ranges};
 pub use members::{ClusterState, LoadError, MembershipChange};

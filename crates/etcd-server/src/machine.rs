@@ -72,7 +72,7 @@ impl StateMachine for ReplicatedMachine {
             self.machine
                 .apply(entry, &mut ConfChanges(context), &mut self.observer)
                 .map_err(|error| stop(&error))?;
-            // After the client that has written: its answer must not wait for the events of a thousand watchers.
+            // Wake watchers after the writer, so that they do not delay its response.
             self.observer.deps.hub.wake();
             let ended = Instant::now();
             let took = ended.duration_since(self.observer.begun);

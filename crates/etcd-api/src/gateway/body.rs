@@ -35,13 +35,13 @@ impl Values {
     /// Cancel safety: no data is lost.
     ///
     /// # Errors
-    /// The code `mistake` if the data is not JSON, `ResourceExhausted` if a value is too large, and the errors of
+    /// The code `invalid_json` if the data is not JSON, `ResourceExhausted` if a value is too large, and the errors of
     /// [`Gate::next`].
-    pub(super) async fn next(&mut self, mistake: Code) -> Result<Option<Bytes>, Status> {
+    pub(super) async fn next(&mut self, invalid_json: Code) -> Result<Option<Bytes>, Status> {
         loop {
             let end = self.buffer.len().min(self.scanned + SCANNED_AT_ONCE);
             let found = self.scanner.feed(&self.buffer[self.scanned..end]);
-            if let Some(used) = found.map_err(|wrong| Status::new(mistake, wrong.0))? {
+            if let Some(used) = found.map_err(|wrong| Status::new(invalid_json, wrong.0))? {
                 return Ok(Some(self.take(self.scanned + used)));
             }
             self.scanned = end;
@@ -57,7 +57,7 @@ impl Values {
                 Some(data) => self.buffer.extend_from_slice(&data),
                 None if !self.scanner.began() => return Ok(None),
                 None if self.scanner.is_complete_number() => return Ok(Some(self.take(self.scanned))),
-                None => return Err(Status::new(mistake, "unexpected EOF")),
+                None => return Err(Status::new(invalid_json, "unexpected EOF")),
             }
         }
     }
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn mistakes_carry_the_code_that_is_wanted() {
+    async fn invalid_json_gets_the_given_code() {
         for (pieces, code, text) in [
             (&["{"][..], Code::InvalidArgument, "unexpected EOF"),
             (

@@ -15,9 +15,9 @@ use http::{HeaderMap, HeaderValue, Response, header};
 use tokio::time::error::Elapsed;
 use tonic::{Code, Status};
 
-use super::begun::StartedCall;
 use super::late::{LateCall, answer_late};
 use super::rest::receive_rest;
+use super::started_call::StartedCall;
 use super::stream::produce;
 use super::{Body, MessageReader, deadline, message};
 use crate::api::Call;

@@ -9,8 +9,8 @@ use bytes::Bytes;
 use etcd_http::long_work;
 use http::Response;
 
-use super::begun::StartedCall;
 use super::call::{Reply, Unary, refuse, within};
+use super::started_call::StartedCall;
 use super::stream::{Sink, produce};
 use super::{Body, message};
 use crate::api::{Call, Shared};

@@ -7,7 +7,7 @@ use etcd_proto::etcdserverpb::{DeleteRangeRequest, PutRequest, RequestOp, TxnReq
 use super::AuthState;
 use crate::envelope::{Envelope, Request};
 
-/// Finds the first key that is attached to a lease and not before another key. A lease may have millions.
+/// Returns the first key of a lease at or after the given key. A lease may have millions.
 pub type LeaseKeys<'a> = &'a dyn Fn(i64, &[u8]) -> Option<Bytes>;
 
 impl AuthState {

@@ -155,11 +155,11 @@ fn entries_that_stop_members_of_other_versions_are_recognised() {
     let entry = |request| Envelope { id: 7, who: None, request }.encode();
     let bare = etcdserverpb::Request { id: 7, method: "PUT".into(), ..etcdserverpb::Request::default() };
     let version = ClusterVersionSetRequest { ver: "3.7.0".into() };
-    assert!(is_for_old_members(&bare.encode_to_vec().into()));
-    assert!(is_for_old_members(&entry(Request::ClusterVersionSet(version))));
-    assert!(!is_for_old_members(&entry(Request::V2(Box::new(bare)))), "Go's etcd ignores this format");
-    assert!(!is_for_old_members(&entry(Request::Put(put()))));
-    assert!(!is_for_old_members(&Bytes::new()), "the first entry of a term is empty");
+    assert!(can_crash_new_member(&bare.encode_to_vec().into()));
+    assert!(can_crash_new_member(&entry(Request::ClusterVersionSet(version))));
+    assert!(!can_crash_new_member(&entry(Request::V2(Box::new(bare)))), "Go's etcd ignores this format");
+    assert!(!can_crash_new_member(&entry(Request::Put(put()))));
+    assert!(!can_crash_new_member(&Bytes::new()), "the first entry of a term is empty");
 }
 
 #[test]

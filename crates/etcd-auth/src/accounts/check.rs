@@ -55,8 +55,8 @@ impl Accounts {
         self.may(caller, |account| account.writes.cover(key, range_end))
     }
 
-    /// Checks that `caller` may write or delete all keys of a set. `next` returns the first of them that is not before its
-    /// argument. It is asked once for each range that `caller` may write, however many keys there are.
+    /// Checks that `caller` may write or delete all keys of a set. `next(key)` returns the first of them at or after
+    /// `key`. It is called once for each range that `caller` may write, however many keys there are.
     ///
     /// # Errors
     /// Like [`Accounts::may_read`]; none if there are no keys.

@@ -28,7 +28,7 @@ pub struct CoreOptions {
     pub max_unapplied_bytes: u64,
     /// Recognises entries that a member which is added later must not get, because it may run another version. It
     /// gets a snapshot that covers them.
-    pub is_for_old_members: fn(&Bytes) -> bool,
+    pub can_crash_new_member: fn(&Bytes) -> bool,
     /// Seed of the election timeouts. Each member of a cluster needs a different one.
     pub seed: u64,
 }
@@ -50,7 +50,7 @@ impl CoreOptions {
             max_uncommitted_bytes: 256 << 20,
             max_committed_bytes: 4 << 20,
             max_unapplied_bytes: 256 << 20,
-            is_for_old_members: |_| false,
+            can_crash_new_member: |_| false,
             seed,
         }
     }

@@ -27,9 +27,9 @@ impl Core {
         self.report_applied();
     }
 
-    /// Removes entries from memory that are only for members that have been there when they were made.
+    /// Removes the entries from memory that can crash a new member, so that it gets a snapshot instead.
     pub(super) fn hide_entries(&mut self) {
-        self.hidden = self.raw.store().newest(self.options.is_for_old_members).unwrap_or(self.hidden);
+        self.hidden = self.raw.store().newest(self.options.can_crash_new_member).unwrap_or(self.hidden);
         self.raw.mut_store().compact(self.hidden);
     }
 

@@ -44,7 +44,7 @@ impl EngineSettings {
         let mut core = CoreOptions::new(id.get(), rand::random());
         core.election_ticks = usize::try_from(ticks).unwrap_or(usize::MAX).max(2);
         core.pre_vote = self.pre_vote;
-        core.is_for_old_members = etcd_apply::is_for_old_members;
+        core.can_crash_new_member = etcd_apply::can_crash_new_member;
         let mut options = etcd_consensus::Options::new(core, started_ms << 20);
         options.tick = tick;
         options.snapshot_count = self.snapshot_count;

@@ -78,7 +78,7 @@ fn watches_are_unions_with_lists() {
 
 /// Observed on etcd 3.4.
 #[test]
-fn mistakes_are_told_as_etcd_tells_them() {
+fn errors_have_the_texts_of_etcd() {
     for (json, expected) in [
         ("[]", "json: cannot unmarshal array into Go value of type map[string]json.RawMessage"),
         ("\"a\"", "json: cannot unmarshal string into Go value of type map[string]json.RawMessage"),

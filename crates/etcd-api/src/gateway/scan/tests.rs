@@ -26,7 +26,7 @@ fn what_is_json_passes() {
 
 /// Observed on etcd 3.4.
 #[test]
-fn mistakes_are_told_as_go_tells_them() {
+fn errors_have_the_texts_of_go() {
     for (text, expected) in [
         ("{\"a\":1,}", "invalid character '}' looking for beginning of object key string"),
         ("{\"a\" \"b\"}", "invalid character '\"' after object key"),

@@ -179,8 +179,8 @@ fn lose_snapshot(net: &mut Net) {
 #[test]
 fn a_new_member_gets_a_snapshot_instead_of_entries_for_old_members() {
     let mut net = Net::new(1);
-    let is_for_old_members = |data: &Bytes| data.starts_with(b"old");
-    let options = CoreOptions { is_for_old_members, ..options(1) };
+    let can_crash_new_member = |data: &Bytes| data.starts_with(b"old");
+    let options = CoreOptions { can_crash_new_member, ..options(1) };
     net.nodes.insert(1, Node::new(Core::new(options, founded(1, 1)).unwrap()));
     net.elect(1);
     net.core(1).propose(vec!["p0".into(), "old".into(), "p1".into()]).unwrap();
