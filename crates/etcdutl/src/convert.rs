@@ -9,11 +9,9 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, bail};
 use etcd_apply::records::{self, CLUSTER_VERSION_KEY, Record};
 use etcd_apply::{Envelope, Request};
-use etcd_membership::{Cluster, ClusterVersion, MemberId};
+use etcd_membership::{Change, Cluster, ClusterVersion};
 use etcd_proto::prost::Message as _;
-use etcd_proto::raftpb::{
-    self, ConfChange, ConfChangeType, ConfState, Entry, EntryType, HardState, SnapshotMetadata,
-};
+use etcd_proto::raftpb::{self, ConfChange, ConfState, Entry, EntryType, HardState, SnapshotMetadata};
 use etcd_proto::{etcdserverpb, snappb, walpb};
 use etcd_snapshot::{BoltFile, Content, Rows as _};
 use etcd_storage::{Bucket, Syncs};
@@ -254,14 +252,18 @@ fn logged_members(log: &Recovered, index: u64, cluster: &Cluster) -> Result<Opti
     for entry in applied.filter(|entry| entry.r#type() == EntryType::EntryConfChange) {
         let change = ConfChange::decode(entry.data.clone())?;
         let id = change.node_id;
-        let may_be_added = cluster.member(MemberId::new(id)).is_some() && !state.voters.contains(&id);
-        match change.r#type() {
-            ConfChangeType::ConfChangeAddLearnerNode if may_be_added => state.learners.push(id),
-            ConfChangeType::ConfChangeAddNode if may_be_added => {
+        let is_learner = state.learners.contains(&id);
+        let is_new = !is_learner && !state.voters.contains(&id);
+        match Change::decode(change.r#type, id, &change.context) {
+            Ok(Change::Add(member)) if is_new && cluster.member(member.id).is_some() => {
+                let role = if member.is_learner { &mut state.learners } else { &mut state.voters };
+                role.push(id);
+            }
+            Ok(Change::Promote(_)) if is_learner => {
                 state.learners.retain(|other| *other != id);
                 state.voters.push(id);
             }
-            ConfChangeType::ConfChangeRemoveNode => {
+            Ok(Change::Remove(_)) => {
                 state.learners.retain(|other| *other != id);
                 state.voters.retain(|other| *other != id);
             }

@@ -75,9 +75,12 @@ impl DataDir {
     /// the directory of the member.
     pub(crate) fn stage(&self, wal_dir: Option<&Path>) -> Result<Staged> {
         let member = StagedDir::new(self.member());
-        let wal = wal_dir.filter(|path| *path != self.member().join("wal"));
-        // Replacing a symbolic link would move the log away from its disk. A new directory does not exist yet.
-        let wal = wal.map(|path| StagedDir::new(path.canonicalize().unwrap_or_else(|_| path.to_owned())));
+        let usual = self.member().join("wal");
+        let link = fs::read_link(&usual).ok();
+        if link.is_some() && wal_dir.is_none() {
+            bail!("{} is a symbolic link; name its target with --wal-dir", usual.display());
+        }
+        let wal = self.separate(wal_dir)?.map(StagedDir::new);
         for dir in wal.iter().chain([&member]) {
             remove(&dir.unfinished)?;
         }
@@ -86,7 +89,25 @@ impl DataDir {
         let owner = Owner::of(existing)?;
         let staged = Staged { member, wal, owner };
         create(&staged.snap())?;
+        if let Some(target) = link {
+            std::os::unix::fs::symlink(target, staged.member.unfinished.join("wal"))?;
+        }
         Ok(staged)
+    }
+
+    /// Returns the real path of a WAL directory, unless it is the usual one. Replacing a symbolic link instead would move
+    /// the log away from its disk.
+    fn separate(&self, wal_dir: Option<&Path>) -> Result<Option<PathBuf>> {
+        // The directories of a new member do not exist yet.
+        let real = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path));
+        let member = real(&self.member())?;
+        match wal_dir.map(real).transpose()? {
+            Some(wal) if wal == member.join("wal") => Ok(None),
+            Some(wal) if wal.starts_with(&member) => {
+                bail!("move the WAL directory out of {} first", member.display())
+            }
+            wal => Ok(wal),
+        }
     }
 }
 

@@ -1,7 +1,9 @@
+use std::os::unix::fs::symlink;
 use std::time::Duration;
 
 use clap::{CommandFactory as _, FromArgMatches as _};
 use etcd_cli::with_go_syntax;
+use etcd_membership::{Member, MemberId};
 use etcd_proto::membershippb::ClusterVersionSetRequest;
 use etcd_storage::{Batch, Storage};
 use tempfile::TempDir;
@@ -84,10 +86,6 @@ fn a_later_entry_with_a_higher_version_is_not_ignored() {
 
 #[test]
 fn members_that_differ_from_the_log_are_found() {
-    use ConfChangeType::{
-        ConfChangeAddLearnerNode as Learner, ConfChangeAddNode as Voter, ConfChangeRemoveNode as Remove,
-    };
-
     let stopped = Stopped::new();
     let member = stopped.data_dir().join("member");
     let (_wal, mut log) =
@@ -96,18 +94,25 @@ fn members_that_differ_from_the_log_are_found() {
     let stored = etcd_snapshot::cluster(&database).unwrap();
     let first = stored.members().next().unwrap();
     let index = log.mark.index + 1;
-    // The changes of member 7, and whether the database has it as a learner.
+    let id = MemberId::new(7);
+    let second = |is_learner| Member { id, is_learner, ..first.clone() };
+    let [learner, voter] = &[true, false].map(|is_learner| Change::Add(second(is_learner)));
+    let (promote, remove) = (&Change::Promote(id), &Change::Remove(id));
+    // The changes of the second member, and whether the database has it as a learner.
     for (changes, is_learner, is_valid) in [
-        (&[Learner][..], Some(true), true),
-        (&[Learner, Voter], Some(false), true),
-        (&[Voter, Remove], None, true),
-        (&[Voter], None, true),
-        (&[Learner, Voter], Some(true), false),
-        (&[Voter, Remove], Some(false), false),
+        (&[learner][..], Some(true), true),
+        (&[learner, promote], Some(false), true),
+        (&[learner, voter], Some(true), true),
+        (&[voter, remove], None, true),
+        (&[voter], None, true),
+        (&[learner, promote], Some(true), false),
+        (&[voter, remove], Some(false), false),
         (&[], Some(false), false),
     ] {
-        let entry = |kind: &ConfChangeType| {
-            let change = ConfChange { r#type: *kind as i32, node_id: 7, ..ConfChange::default() };
+        let entry = |change: &&Change| {
+            let (kind, context) = change.encode();
+            let change =
+                ConfChange { r#type: kind as i32, node_id: id.get(), context: context.into(), id: 0 };
             Entry {
                 r#type: EntryType::EntryConfChange as i32,
                 term: 1,
@@ -117,11 +122,7 @@ fn members_that_differ_from_the_log_are_found() {
         };
         log.entries = changes.iter().map(entry).collect();
         let mut members = vec![first.clone()];
-        members.extend(is_learner.map(|is_learner| etcd_membership::Member {
-            id: MemberId::new(7),
-            is_learner,
-            ..first.clone()
-        }));
+        members.extend(is_learner.map(second));
         let cluster = Cluster::new(stored.id(), members);
         let logged = logged_members(&log, index, &cluster).unwrap().unwrap();
         assert_eq!(
@@ -130,4 +131,24 @@ fn members_that_differ_from_the_log_are_found() {
             "{changes:?}, {is_learner:?}"
         );
     }
+}
+
+#[test]
+fn the_log_stays_where_symbolic_links_point() {
+    let stopped = Stopped::new();
+    let data_dir = stopped.data_dir();
+    let (usual, link, disk) = (data_dir.join("member/wal"), data_dir.join("link"), data_dir.join("disk"));
+    let run = |to, wal_dir| {
+        let lock_timeout = LockTimeout(Duration::from_secs(10));
+        convert(&Conversion { data_dir: &data_dir, wal_dir, to, version: None, lock_timeout }).map(drop)
+    };
+    symlink(&usual, &link).unwrap();
+    run(Kind::Go, Some(&link)).unwrap();
+
+    std::fs::rename(&usual, &disk).unwrap();
+    symlink(&disk, &usual).unwrap();
+    assert!(run(Kind::Rust, None).unwrap_err().to_string().ends_with("name its target with --wal-dir"));
+    run(Kind::Rust, Some(&disk)).unwrap();
+    assert_eq!(usual.read_link().unwrap(), disk);
+    assert!(usual.is_dir());
 }
