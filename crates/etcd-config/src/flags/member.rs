@@ -15,7 +15,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "snapshot-count",
         Uint,
         "10000",
-        "Number of applied entries between two compactions of the Raft log.",
+        "Number of applied entries between two snapshot marks, at which the Raft log is compacted.",
     ),
     flag(
         "snapshot-catchup-entries",

@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-/// Maximum time that a proposal waits for others.
+/// Maximum time that a proposal waits for others in one member.
 const MAX_WAIT: Duration = Duration::from_millis(2);
 /// Smaller batches are not worth a wait.
 const MIN_WANTED: usize = 16;
@@ -15,7 +15,7 @@ const FEW: usize = 4;
 const MAX_WANTED: usize = 128;
 
 /// There are at least as many writers as the largest recent batch had proposals. A batch waits for half of them, so the
-/// cluster can still work for the other half. A few writers never wait.
+/// cluster can still work for the other half. A few writers only wait in the first ticks after many have left.
 #[derive(Debug, Default)]
 pub(crate) struct Batcher {
     /// The size of the largest recent batch. It is halved with each tick, and with each very small batch.

@@ -131,6 +131,14 @@ fn the_log_in_memory_is_limited_unless_a_follower_needs_it() {
     net.tick(3);
     assert_eq!(net.payloads(3).len(), 50, "without a snapshot");
     assert_eq!(kept(&mut net, 1, 20, 1000), 10);
+
+    net.cut.insert(3);
+    net.core(1).report_unreachable(3);
+    net.core(1).propose(proposals(0..50)).unwrap();
+    net.tick(2);
+    let applied = net.core(1).status().applied;
+    net.core(1).compact(applied - 40);
+    assert_eq!(kept(&mut net, 1, 20, u64::MAX), 20, "member 3 needs a snapshot anyway");
 }
 
 #[test]
@@ -177,7 +185,7 @@ fn lose_snapshot(net: &mut Net) {
 }
 
 #[test]
-fn a_new_member_gets_a_snapshot_instead_of_entries_for_old_members() {
+fn a_new_member_gets_a_snapshot_instead_of_entries_that_can_crash_it() {
     let mut net = Net::new(1);
     let can_crash_new_member = |data: &Bytes| data.starts_with(b"old");
     let options = CoreOptions { can_crash_new_member, ..options(1) };
