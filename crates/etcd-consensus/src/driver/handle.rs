@@ -7,13 +7,12 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bytes::Bytes;
-use crossbeam_channel::{Sender, TrySendError};
 use etcd_proto::raftpb;
 use tokio::sync::{oneshot, watch};
 
 use super::control::{Control, Inbound, Progress, Proposal, ProposalKind};
 use super::metrics::Metrics;
-use super::readers;
+use super::queue::Sender;
 use super::shared::Shared;
 use super::status::Status;
 use crate::{Leadership, TransferError};
@@ -32,7 +31,7 @@ pub(super) struct Inner {
     pub(super) tick: Duration,
     pub(super) proposals: Sender<Proposal>,
     pub(super) inbound: Sender<Inbound>,
-    pub(super) reads: readers::Sender,
+    pub(super) reads: Sender<oneshot::Sender<u64>>,
     pub(super) controls: SyncSender<Control>,
     pub(super) shared: Arc<Shared>,
     pub(super) threads: Mutex<Vec<JoinHandle<()>>>,
@@ -154,7 +153,7 @@ impl Raft {
     /// If the queue is full, or the member stops.
     pub fn step(&self, messages: impl IntoIterator<Item = raftpb::Message>) -> Result<(), SubmitError> {
         let mut messages = messages.into_iter().map(|message| Inbound::Message(Box::new(message)));
-        let queued = messages.try_for_each(|message| put(&self.inner.inbound, message));
+        let queued = messages.try_for_each(|message| self.inner.inbound.try_send(message));
         self.inner.shared.notify();
         queued
     }
@@ -248,13 +247,13 @@ impl Raft {
 
     fn submit(&self, kind: ProposalKind) -> Result<(), SubmitError> {
         let tick = self.inner.shared.tick.load(Ordering::Relaxed);
-        put(&self.inner.proposals, Proposal { kind, tick })?;
+        self.inner.proposals.try_send(Proposal { kind, tick })?;
         self.inner.shared.report_proposal(|| self.inner.proposals.len());
         Ok(())
     }
 
     fn receive(&self, inbound: Inbound) -> Result<(), SubmitError> {
-        put(&self.inner.inbound, inbound)?;
+        self.inner.inbound.try_send(inbound)?;
         self.inner.shared.wake();
         Ok(())
     }
@@ -270,11 +269,4 @@ impl Drop for Inner {
     fn drop(&mut self) {
         self.shared.stop();
     }
-}
-
-fn put<T>(queue: &Sender<T>, item: T) -> Result<(), SubmitError> {
-    queue.try_send(item).map_err(|error| match error {
-        TrySendError::Full(_) => SubmitError::TooManyRequests,
-        TrySendError::Disconnected(_) => SubmitError::Stopped,
-    })
 }

@@ -25,7 +25,6 @@ use super::control::{Control, Inbound, Proposal};
 use super::options::Options;
 use super::outbox::Outbox;
 use super::pace::ReadPacer;
-use super::readers;
 use super::shared::{Awaited, Shared};
 use super::turns::Turn;
 use super::wal_thread;
@@ -45,9 +44,8 @@ pub(crate) struct Queues {
     pub(crate) proposals: Receiver<Proposal>,
     pub(crate) inbound: Receiver<Inbound>,
     /// When the thread ends, the remaining items of these two queues must be dropped, because callers wait
-    /// for their answers. The standard library's channels do that; crossbeam's bounded ones keep the items
-    /// while there are senders.
-    pub(crate) reads: readers::Receiver,
+    /// for their answers. crossbeam's bounded channels would keep them.
+    pub(crate) reads: Receiver<oneshot::Sender<u64>>,
     pub(crate) controls: mpsc::Receiver<Control>,
 }
 

@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 use std::time::Instant;
 
-use crossbeam_channel::bounded;
 use etcd_wal::AppendError;
 
 use super::announcer::Announcer;
@@ -22,8 +21,8 @@ use super::machine::{ApplyContext, StateMachine, Stop};
 use super::options::Options;
 use super::outbox::Outbox;
 use super::pace::ReadPacer;
+use super::queue;
 use super::raft_thread::{Queues, RaftThread};
-use super::readers;
 use super::shared::Shared;
 use super::wal_thread::WalThread;
 use crate::barrier::ReadBarrier;
@@ -84,9 +83,9 @@ pub fn prepare(options: Options, recovered: RecoveredLog) -> Result<(Raft, Prepa
     let core = Core::new(options.core.clone(), recovered).map_err(|source| StartError::Load { source })?;
     let status = core.status();
     let shared = Arc::new(Shared::new(status.leadership, status.applied));
-    let (proposals, proposals_end) = bounded(options.max_queued_proposals);
-    let (inbound, inbound_end) = bounded(options.max_queued_messages);
-    let (reads, reads_end) = readers::queue(options.max_readers);
+    let (proposals, proposals_end) = queue::limited(options.max_queued_proposals);
+    let (inbound, inbound_end) = queue::limited(options.max_queued_messages);
+    let (reads, reads_end) = queue::limited(options.max_readers);
     let (controls, controls_end) = sync_channel(MAX_CONTROLS);
     let raft = Raft::new(Inner {
         id: options.core.id,
