@@ -28,6 +28,9 @@ pub(super) struct Options {
     /// Run this server instead of building one [default: $ETCD_BIN]
     #[arg(long, value_name = "PATH")]
     binary: Option<PathBuf>,
+    /// Build the optimised server, which is several times faster and takes longer to compile
+    #[arg(long, conflicts_with = "binary")]
+    release: bool,
     /// TLS mode of all connections: off, auto or self-signed [default: off]
     #[arg(long, value_name = "MODE")]
     tls: Option<Tls>,
@@ -167,10 +170,15 @@ fn binary(options: &Options, before: Option<&State>) -> anyhow::Result<PathBuf> 
     let named = options.binary.clone().or_else(|| std::env::var_os("ETCD_BIN").map(PathBuf::from));
     let built = paths::root().join("target");
     let earlier = before.map(|state| state.binary.clone()).filter(|path| !path.starts_with(&built));
-    match named.or(earlier) {
+    match named.or(earlier).filter(|_| !options.release) {
         None => {
+            let was_release = before.is_some_and(|state| state.binary.ends_with("release/etcd"));
+            let profile = if options.release || was_release { "release" } else { "cluster" };
             eprintln!("building the server and etcdctl (the first build takes a few minutes)");
-            let [server, _etcdctl] = cargo::build(["etcd", "etcdctl"], "cluster", "")?;
+            if profile == "cluster" {
+                eprintln!("this build is not optimised; use --release to measure its speed");
+            }
+            let [server, _etcdctl] = cargo::build(["etcd", "etcdctl"], profile, "")?;
             Ok(server)
         }
         Some(path) => {
@@ -238,7 +246,17 @@ mod tests {
     fn options(members: Option<u16>, base_port: Option<u16>, arguments: &[&str]) -> Options {
         let arguments = arguments.iter().map(ToString::to_string).collect();
         let (binary, tls, bootstrap, discovery_service) = (None, None, None, None);
-        Options { members, base_port, binary, tls, bootstrap, discovery_service, timeout: 1, arguments }
+        Options {
+            members,
+            base_port,
+            binary,
+            release: false,
+            tls,
+            bootstrap,
+            discovery_service,
+            timeout: 1,
+            arguments,
+        }
     }
 
     #[test]
