@@ -109,12 +109,6 @@ impl Responses {
 
     /// Returns the next bytes.
     fn poll_chunk(&mut self, context: &mut Context<'_>) -> Poll<Result<Bytes, Status>> {
-        if std::mem::take(&mut self.was_idle) {
-            // A write has woken this task, and the one that answers the write. Each connection of this thread first sends
-            // its answers: a thousand events would delay them.
-            context.waker().wake_by_ref();
-            return Poll::Pending;
-        }
         if self.batch.is_empty() {
             ready!(self.poll_room(context));
             match self.session.poll(context, &mut self.batch) {
@@ -126,6 +120,12 @@ impl Responses {
                 }
             }
         }
+        if std::mem::take(&mut self.was_idle) {
+            // A write has woken this task, and the one that answers the write. Each connection of this thread first sends
+            // its answers: a thousand events would delay them.
+            context.waker().wake_by_ref();
+            return Poll::Pending;
+        }
         let begun = Instant::now();
         let mut encoder = Encoder::new(&self.session);
         let mut messages = 0;
@@ -136,7 +136,13 @@ impl Responses {
                 events += some.events.len();
             }
             match encoder.frames(&response, &mut self.chunk) {
-                Ok(count) => messages += count,
+                Ok(count) => {
+                    if messages == 0 && self.chunk.len() < CHUNK {
+                        // The other watchers usually get the same events.
+                        self.chunk.reserve((self.chunk.len() * self.batch.len()).min(CHUNK));
+                    }
+                    messages += count;
+                }
                 Err(status) => {
                     warn!(error = %status.message(), "failed to send watch response to gRPC stream");
                     self.session.call.metrics.count_stream_failure("send", "watch");
