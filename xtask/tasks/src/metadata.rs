@@ -1,4 +1,4 @@
-//! What cargo knows about the workspace.
+//! Reads the metadata of the workspace from cargo.
 
 use std::process::Stdio;
 
