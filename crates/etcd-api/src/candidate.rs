@@ -154,8 +154,7 @@ impl Candidate {
     }
 
     async fn read(&self, request: RangeRequest) -> Result<RangeResponse, Error> {
-        let found = self.call.complete(self.call.replica.range(&self.call.caller, request)).await;
-        found.map_err(Error::through_client)
+        self.call.read_range(request).await.map_err(Error::through_client)
     }
 
     /// Returns a request for the newest candidate before this one.

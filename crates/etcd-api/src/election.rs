@@ -126,8 +126,7 @@ impl Unary for LeaderRequest {
 /// Reads the key of the leader. The response has a complete header.
 async fn leader(call: &Call, prefix: &Bytes, serializable: bool) -> Result<RangeResponse, Error> {
     let request = RangeRequest { serializable, ..by_creation(prefix, SortOrder::Ascend) };
-    let found = call.complete(call.replica.range(&call.caller, request)).await;
-    let mut found = found.map_err(Error::through_client)?;
+    let mut found = call.read_range(request).await.map_err(Error::through_client)?;
     call.fill(&mut found.header);
     Ok(found)
 }

@@ -1,5 +1,6 @@
 //! The service `etcdserverpb.KV`.
 
+use etcd_proto::EncodedRange;
 use etcd_proto::etcdserverpb::{
     CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse,
     RangeRequest, RangeResponse, RequestOp, TxnRequest, TxnResponse, request_op,
@@ -10,7 +11,7 @@ use crate::grpc::{RequestSummary, Unary};
 use crate::{Answer, Error, validate};
 
 impl Unary for RangeRequest {
-    type Answer = Answer<RangeResponse>;
+    type Answer = Answer<EncodedRange>;
 
     fn for_learner(&self) -> bool {
         self.serializable
@@ -20,15 +21,29 @@ impl Unary for RangeRequest {
         RequestSummary { key: self.key.clone(), count: 0 }
     }
 
-    fn count(answer: &RangeResponse) -> i64 {
+    fn count(answer: &EncodedRange) -> i64 {
         answer.count
     }
 
-    async fn run(self, call: &Call) -> Result<Answer<RangeResponse>, Error> {
+    async fn run(self, call: &Call) -> Result<Answer<EncodedRange>, Error> {
         validate::range(&self)?;
         let answer = call.replica.range(&call.caller, self).await?;
         Ok(call.fill_answer(answer, |answer| &mut answer.header))
     }
+}
+
+impl Call {
+    /// Reads a small range for the server's own use, with the permissions of the caller.
+    pub(crate) async fn read_range(&self, request: RangeRequest) -> Result<RangeResponse, Error> {
+        decoded(self.complete(self.replica.range(&self.caller, request)).await?)
+    }
+}
+
+/// Decodes the pairs of a range.
+pub(crate) fn decoded(range: EncodedRange) -> Result<RangeResponse, Error> {
+    range
+        .try_into()
+        .map_err(|error| Error::Unknown(format!("etcdserver: a stored pair is damaged: {error}").into()))
 }
 
 impl Unary for PutRequest {

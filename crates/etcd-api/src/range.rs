@@ -17,6 +17,7 @@ use etcd_proto::prost::encoding::{WireType, encode_key, encode_varint, encoded_l
 
 use crate::api::{Call, Shared};
 use crate::grpc::{Producer, ServerStream, Sink, StartedCall};
+use crate::kv::decoded;
 use crate::replica::{RangeCursor, RangePosition, RangeTail};
 use crate::slots::Slots;
 use crate::{Error, validate};
@@ -110,7 +111,7 @@ impl ServerStream for RangeStream {
                 let answer = call.replica.range(&call.caller, request).await?;
                 let answer = call.fill_answer(answer, |answer| &mut answer.header);
                 Ok(Box::new(move |sink| {
-                    let range_response = Some(answer.make(&|| sink.is_wanted())?);
+                    let range_response = Some(decoded(answer.make(&|| sink.is_wanted())?)?);
                     sink.send(&RangeStreamResponse { range_response })
                 }))
             }

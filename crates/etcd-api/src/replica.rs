@@ -9,10 +9,11 @@ mod turn;
 
 use async_trait::async_trait;
 use etcd_membership::{ClusterId, Member, MemberId};
+use etcd_proto::EncodedRange;
 use etcd_proto::etcdserverpb::{
     AlarmMember, CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse,
     LeaseGrantRequest, LeaseGrantResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseTimeToLiveRequest,
-    LeaseTimeToLiveResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, TxnRequest, TxnResponse,
+    LeaseTimeToLiveResponse, PutRequest, PutResponse, RangeRequest, TxnRequest, TxnResponse,
 };
 
 use crate::{Caller, Error};
@@ -38,7 +39,7 @@ pub use turn::Turn;
 #[async_trait]
 pub trait Replica: Accounts + Maintenance + Membership {
     /// Reads a range. The read is linearizable unless `serializable` is set.
-    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Answer<RangeResponse>, Error>;
+    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Answer<EncodedRange>, Error>;
 
     /// Waits until a range can be opened: until the replica is up to date, unless `serializable` is set, and until the
     /// client has read most of its previous responses. Then checks the permission. [`Replica::open_range`] is called

@@ -3,6 +3,7 @@
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
+use etcd_proto::EncodedRange;
 use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse, ResponseHeader};
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::prost::Message as _;
@@ -11,6 +12,9 @@ use crate::revision::Revision;
 use crate::selection::{FoundKey, Order, Selection, has_filter};
 use crate::view::View;
 use crate::{Budget, RangeError};
+
+/// The maximum memory that is reserved for rows that are not read yet.
+const MAX_RESERVED: usize = 1 << 20;
 
 impl View<'_> {
     /// Executes a range request.
@@ -25,6 +29,51 @@ impl View<'_> {
         let at = Revision::end_of(self.check(request.revision)?);
         let answer = self.range_at(request, at, budget)?;
         Ok(RangeResponse { header: Some(header(self.revision)), ..answer })
+    }
+
+    /// Like [`View::range`], but rows are only decoded if the request needs it.
+    pub(crate) fn encoded_range(
+        &self,
+        request: &RangeRequest,
+        budget: &mut Budget<'_>,
+    ) -> Result<EncodedRange, RangeError> {
+        if request.keys_only || Order::of(request).is_by_value() {
+            return self.range(request, budget).map(EncodedRange::from);
+        }
+        let at = Revision::end_of(self.check(request.revision)?);
+        let mut response = EncodedRange::default();
+        response.header = Some(header(self.revision));
+        if !is_one_row(request) {
+            let Selection { found, more, count } = self.select(request, at, budget)?;
+            (response.more, response.count) = (more, count);
+            self.copy_rows(&found, budget, &mut response)?;
+        } else if let Some(revision) = self.inner.index.modified_at(&request.key, at) {
+            let row = self.stored_row(revision)?;
+            budget.count_pair(row.len())?;
+            response.push(&row);
+            response.count = 1;
+        }
+        self.check_complete(at)?;
+        Ok(response)
+    }
+
+    fn copy_rows(
+        &self,
+        found: &[FoundKey],
+        budget: &mut Budget<'_>,
+        response: &mut EncodedRange,
+    ) -> Result<(), RangeError> {
+        let mut is_first = true;
+        let _all = self.rows(found, |_, row| {
+            budget.count_pair(row.len())?;
+            if std::mem::take(&mut is_first) {
+                // The rows of a range often have similar sizes.
+                response.reserve((row.len() + row.len() / 8).saturating_mul(found.len()).min(MAX_RESERVED));
+            }
+            response.push(row);
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok(())
     }
 
     /// Executes a range request at the revision `at` instead of the requested one. The response has no

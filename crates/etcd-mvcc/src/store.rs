@@ -6,6 +6,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use bytes::Bytes;
+use etcd_proto::EncodedRange;
 use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse};
 use etcd_storage::Storage;
 use parking_lot::Mutex;
@@ -145,10 +146,12 @@ impl Store {
     /// # Source
     /// etcd 3.7 `server/etcdserver/txn/range.go` executeRange.
     pub fn range(&self, request: &RangeRequest) -> Result<(RangeResponse, i64), RangeError> {
-        self.range_within(request, &mut Budget::unlimited())
+        let response = self.read(request, |view| view.range(request, &mut Budget::unlimited()))?;
+        let revision = response.header.as_ref().map_or(0, |header| header.revision);
+        Ok((response, revision))
     }
 
-    /// Like [`Store::range`], but with a limit.
+    /// Like [`Store::range`], but with a limit. The pairs are encoded, so they are ready to be sent.
     ///
     /// # Errors
     /// Also [`RangeError::OverBudget`] and [`RangeError::Abandoned`].
@@ -156,10 +159,8 @@ impl Store {
         &self,
         request: &RangeRequest,
         budget: &mut Budget<'_>,
-    ) -> Result<(RangeResponse, i64), RangeError> {
-        let response = self.read(request, |view| view.range(request, budget))?;
-        let revision = response.header.as_ref().map_or(0, |header| header.revision);
-        Ok((response, revision))
+    ) -> Result<EncodedRange, RangeError> {
+        self.read(request, |view| view.encoded_range(request, budget))
     }
 
     /// Returns the hash of all rows up to `revision`. Revision 0 means the latest one.

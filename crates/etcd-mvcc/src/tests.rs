@@ -15,11 +15,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use etcd_proto::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest};
+use etcd_proto::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest, RangeResponse};
 use etcd_proto::mvccpb::KeyValue;
 use etcd_storage::Storage;
 
-use crate::{Committed, Options, Store, Writer};
+use crate::{Budget, Committed, Options, RangeError, Store, Writer};
 
 fn storage(path: &Path) -> Storage {
     let mut options = etcd_storage::Options::new(path);
@@ -84,7 +84,7 @@ impl Fixture {
     }
 
     fn get(&self, key: &str) -> Option<KeyValue> {
-        self.store.range(&range(key, "")).unwrap().0.kvs.pop()
+        read_both_ways(&self.store, &range(key, "")).unwrap().0.kvs.pop()
     }
 }
 
@@ -98,6 +98,15 @@ fn delete(key: &str, range_end: &str) -> DeleteRangeRequest {
 
 fn range(key: &str, range_end: &str) -> RangeRequest {
     RangeRequest { key: bytes(key), range_end: bytes(range_end), ..RangeRequest::default() }
+}
+
+/// Reads a range with decoded pairs and with encoded ones, and checks that the results agree.
+fn read_both_ways(store: &Store, request: &RangeRequest) -> Result<(RangeResponse, i64), RangeError> {
+    let decoded = store.range(request);
+    let expected = decoded.as_ref().map(|(response, _)| response.clone().into()).map_err(ToString::to_string);
+    let encoded = store.range_within(request, &mut Budget::unlimited());
+    assert_eq!(encoded.map_err(|error| error.to_string()), expected, "{request:?}");
+    decoded
 }
 
 fn bytes(text: &str) -> Bytes {

@@ -90,9 +90,13 @@ impl<'a> View<'a> {
             return Ok(pair.clone());
         }
         let Revision { main, sub } = revision;
-        let row = self.inner.storage.get(Bucket::KEY, &revision.row_key())?;
-        KeyValue::decode(row.ok_or(RangeError::Missing { main, sub })?)
-            .map_err(|_| RangeError::Damaged { main, sub })
+        KeyValue::decode(self.stored_row(revision)?).map_err(|_| RangeError::Damaged { main, sub })
+    }
+
+    /// Returns the row that was written at `revision`. The changes of an open transaction have no rows yet.
+    pub(crate) fn stored_row(&self, revision: Revision) -> Result<Bytes, RangeError> {
+        let Revision { main, sub } = revision;
+        self.inner.storage.get(Bucket::KEY, &revision.row_key())?.ok_or(RangeError::Missing { main, sub })
     }
 
     /// Calls `visit` with the rows of the keys until it returns `Break` or an error. The rows are not copied.

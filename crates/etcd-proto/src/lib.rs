@@ -18,9 +18,11 @@
 //! assert_eq!(PutRequest::decode(bytes.as_slice()), Ok(put));
 //! ```
 
+mod encoded_range;
 pub mod schema;
 mod secrets;
 
+pub use encoded_range::EncodedRange;
 pub use prost;
 
 macro_rules! package {

@@ -26,11 +26,12 @@ use etcd_http::in_batch;
 use etcd_membership::{ClusterId, ClusterVersion, Member, MemberId};
 use etcd_metrics::{FROM_100_US, Histogram};
 use etcd_mvcc::{Budget, RangeError, Store};
+use etcd_proto::EncodedRange;
 use etcd_proto::etcdserverpb::{
     AlarmMember, CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse,
     LeaseGrantRequest, LeaseGrantResponse, LeaseRevokeRequest, LeaseRevokeResponse, LeaseTimeToLiveRequest,
-    LeaseTimeToLiveResponse, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp, ResponseHeader,
-    TxnRequest, TxnResponse, request_op,
+    LeaseTimeToLiveResponse, PutRequest, PutResponse, RangeRequest, RequestOp, ResponseHeader, TxnRequest,
+    TxnResponse, request_op,
 };
 use etcd_storage::Storage;
 use etcd_transport::{PeerClient, Transport};
@@ -197,20 +198,20 @@ impl ServerReplica {
         &self,
         request: &RangeRequest,
         budget: &mut Budget<'_>,
-    ) -> Result<RangeResponse, RangeError> {
+    ) -> Result<EncodedRange, RangeError> {
         let begun = Instant::now();
         let read = self.0.store.range_within(request, budget);
         // An `OverBudget` range is read again with a larger budget.
         if !matches!(read, Err(RangeError::OverBudget)) {
             self.0.range_times[usize::from(read.is_ok())].observe(begun.elapsed());
         }
-        Ok(read?.0)
+        read
     }
 }
 
 #[async_trait]
 impl Replica for ServerReplica {
-    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Answer<RangeResponse>, Error> {
+    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Answer<EncodedRange>, Error> {
         let mut step = Step::range(&request);
         self.barrier(request.serializable).await?;
         if !request.serializable {

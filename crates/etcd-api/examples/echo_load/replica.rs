@@ -6,9 +6,10 @@ use etcd_api::{
     ReplicaStatus, Standing,
 };
 use etcd_membership::{Change, ClusterId, Member, MemberId};
+use etcd_proto::EncodedRange;
 use etcd_proto::etcdserverpb::{
     CompactionRequest, CompactionResponse, DeleteRangeRequest, DeleteRangeResponse, PutRequest, PutResponse,
-    RangeRequest, RangeResponse, TxnRequest, TxnResponse, WatchCreateRequest,
+    RangeRequest, TxnRequest, TxnResponse, WatchCreateRequest,
 };
 use tokio::sync::watch;
 
@@ -55,8 +56,8 @@ impl Membership for Fixed {
 
 #[async_trait]
 impl Replica for Fixed {
-    async fn range(&self, _caller: &Caller, _request: RangeRequest) -> Result<Answer<RangeResponse>, Error> {
-        Ok(super::answer().into())
+    async fn range(&self, _caller: &Caller, _request: RangeRequest) -> Result<Answer<EncodedRange>, Error> {
+        Ok(EncodedRange::from(super::answer()).into())
     }
 
     async fn permit_range(&self, _caller: &Caller, _request: &RangeRequest) -> Result<(), Error> {

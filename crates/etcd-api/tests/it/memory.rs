@@ -15,6 +15,7 @@ use etcd_api::{
     Membership, RangeCursor, Replica, ReplicaStatus, Standing,
 };
 use etcd_membership::{Change, ChangeError, ClusterId, Member, MemberId};
+use etcd_proto::EncodedRange;
 use etcd_proto::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::response_op::Response;
@@ -253,13 +254,13 @@ impl Membership for Memory {
 
 #[async_trait]
 impl Replica for Memory {
-    async fn range(&self, _caller: &Caller, request: RangeRequest) -> Result<Answer<RangeResponse>, Error> {
+    async fn range(&self, _caller: &Caller, request: RangeRequest) -> Result<Answer<EncodedRange>, Error> {
         self.stick(&request.key).await;
         let answer = {
             let state = self.state();
             match state.read_error.clone() {
                 Some(error) => return Err(error),
-                None => state.range(&request),
+                None => state.range(&request).into(),
             }
         };
         Ok(self.answer(answer))

@@ -16,7 +16,7 @@ use etcd_proto::mvccpb::event::EventType;
 use etcd_storage::{Bucket, receive};
 use proptest::prelude::*;
 
-use super::Fixture;
+use super::{Fixture, read_both_ways};
 use crate::{Budget, RangeError, Unread, VisitRow, WriteError, hash_rows};
 
 #[derive(Debug, Clone)]
@@ -189,7 +189,7 @@ fn check(fixture: &Fixture, model: &Model) {
     assert_eq!((store.revision(), store.compact_revision()), (model.current, model.compacted));
     assert_eq!(store.stats().keys, model.now().len() as u64);
     for (revision, keys) in &model.revisions {
-        let result = store.range(&everything(*revision));
+        let result = read_both_ways(store, &everything(*revision));
         if *revision < model.compacted {
             assert!(matches!(result, Err(RangeError::Compacted)), "{revision}");
             match store.hash_kv(*revision) {
@@ -205,10 +205,11 @@ fn check(fixture: &Fixture, model: &Model) {
         for key in 0..12u8 {
             let request =
                 RangeRequest { key: vec![key].into(), revision: *revision, ..RangeRequest::default() };
-            let pair = store.range(&request).unwrap().0.kvs.pop();
+            let pair = read_both_ways(store, &request).unwrap().0.kvs.pop();
             assert_eq!(pair.as_ref(), keys.get([key].as_slice()));
         }
-        let names = store.range(&RangeRequest { keys_only: true, ..everything(*revision) }).unwrap().0.kvs;
+        let names =
+            read_both_ways(store, &RangeRequest { keys_only: true, ..everything(*revision) }).unwrap().0.kvs;
         let without_value = |pair: &KeyValue| KeyValue { value: "".into(), lease: 0, ..pair.clone() };
         assert_eq!(names, keys.values().map(without_value).collect::<Vec<_>>(), "at {revision}");
         assert_eq!(
@@ -217,7 +218,7 @@ fn check(fixture: &Fixture, model: &Model) {
             "at {revision}"
         );
     }
-    assert!(matches!(store.range(&everything(model.current + 1)), Err(RangeError::FutureRevision)));
+    assert!(matches!(read_both_ways(store, &everything(model.current + 1)), Err(RangeError::FutureRevision)));
 }
 
 /// Computes the hash by its definition, from the current rows.

@@ -4,7 +4,7 @@ use etcd_proto::etcdserverpb::RangeRequest;
 use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
 use etcd_proto::mvccpb::KeyValue;
 
-use super::{Fixture, bytes, range};
+use super::{Fixture, bytes, range, read_both_ways};
 use crate::RangeError;
 
 /// Revisions: put a (2), b (3), c (4), b again (5), d with a lease (6), delete a (7), put e and f in one
@@ -30,7 +30,7 @@ fn fixture() -> Fixture {
 
 /// Formats a response: keys with values, `+` if there are more keys, and the count.
 fn answer(fixture: &Fixture, request: &RangeRequest) -> String {
-    let (response, revision) = match fixture.store.range(request) {
+    let (response, revision) = match read_both_ways(&fixture.store, request) {
         Ok(answer) => answer,
         Err(error) => return error.to_string(),
     };
@@ -106,7 +106,7 @@ fn limits_counts_and_keys() {
 fn keys_only_has_the_numbers_of_the_index() {
     let fixture = fixture();
     let request = RangeRequest { keys_only: true, ..range("b", "") };
-    let kv = fixture.store.range(&request).unwrap().0.kvs.pop().unwrap();
+    let kv = read_both_ways(&fixture.store, &request).unwrap().0.kvs.pop().unwrap();
     assert_eq!((kv.create_revision, kv.mod_revision, kv.version), (3, 5, 2));
     assert_eq!(fixture.get("d").unwrap().lease, 77);
 }
@@ -163,7 +163,7 @@ fn compacted_revisions_are_refused() {
         let request = RangeRequest { revision, ..range("a", "z") };
         assert_eq!(answer(&fixture, &request), want, "at {revision}");
         let one = RangeRequest { revision, ..range("b", "") };
-        assert_eq!(fixture.store.range(&one).is_err(), revision == 4, "at {revision}");
+        assert_eq!(read_both_ways(&fixture.store, &one).is_err(), revision == 4, "at {revision}");
     };
     check(4, "mvcc: required revision has been compacted");
     check(5, "a5 b9 c3 =3");
@@ -180,20 +180,21 @@ fn ranges_longer_than_a_chunk() {
     txn.commit().unwrap();
     for limit in [0, 1, 999, 1000, 1001, 2500, 3500] {
         let request = RangeRequest { limit, ..range("k", "l") };
-        let (response, _) = fixture.store.range(&request).unwrap();
+        let (response, _) = read_both_ways(&fixture.store, &request).unwrap();
         let want = if limit == 0 { 3500 } else { limit };
         assert_eq!((response.kvs.len() as i64, response.count, response.more), (want, 3500, want < 3500));
         for (number, kv) in response.kvs.iter().enumerate() {
             assert_eq!(kv.key, bytes(&format!("k{number:05}")));
             assert_eq!(kv.value, bytes(&number.to_string()));
         }
-        let names = fixture.store.range(&RangeRequest { keys_only: true, ..request }).unwrap().0;
+        let names = read_both_ways(&fixture.store, &RangeRequest { keys_only: true, ..request }).unwrap().0;
         assert_eq!((names.kvs.len() as i64, names.count), (want, 3500));
     }
-    let counted = fixture.store.range(&RangeRequest { count_only: true, ..range("k", "l") }).unwrap().0;
+    let counted =
+        read_both_ways(&fixture.store, &RangeRequest { count_only: true, ..range("k", "l") }).unwrap().0;
     assert_eq!(counted.count, 3500);
     assert!(matches!(
-        fixture.store.range(&RangeRequest { revision: 99, count_only: true, ..range("k", "l") }),
+        read_both_ways(&fixture.store, &RangeRequest { revision: 99, count_only: true, ..range("k", "l") }),
         Err(RangeError::FutureRevision)
     ));
 }
@@ -209,7 +210,7 @@ fn sorted_ranges_longer_than_a_chunk() {
     for number in (0..3500).step_by(3) {
         fixture.put(&format!("k{:05}", number * 7919 % 3500), "again");
     }
-    let all = fixture.store.range(&range("k", "l")).unwrap().0.kvs;
+    let all = read_both_ways(&fixture.store, &range("k", "l")).unwrap().0.kvs;
     for (target, of) in [
         (SortTarget::Key, None),
         (SortTarget::Version, Some((|kv| kv.version) as fn(&KeyValue) -> i64)),
@@ -230,7 +231,7 @@ fn sorted_ranges_longer_than_a_chunk() {
                 limit: limit as i64,
                 ..range("k", "l")
             };
-            let (found, _) = fixture.store.range(&request).unwrap();
+            let (found, _) = read_both_ways(&fixture.store, &request).unwrap();
             assert!(found.kvs == expected, "{target:?} {order:?} {limit}");
             assert_eq!((found.more, found.count), (true, 3500));
         }
