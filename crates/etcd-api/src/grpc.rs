@@ -1,8 +1,8 @@
-//! Unary gRPC calls, directly on HTTP/2.
+//! gRPC calls, directly on HTTP/2.
 //!
 //! The servers that tonic generates box each request four times, and copy it through an 8 KiB buffer in both
 //! directions. This module decodes a request from the frame in which it arrived, and encodes the response into one
-//! buffer of the exact size. Only `LeaseKeepAlive` and the health service use tonic.
+//! buffer of the exact size. Only the health service uses tonic.
 
 mod admission;
 mod body;
@@ -13,6 +13,7 @@ mod late;
 mod leader;
 mod message;
 mod messages;
+mod parts;
 mod response_sender;
 mod rest;
 mod rpc;
@@ -20,12 +21,13 @@ mod slow;
 mod started_call;
 mod stream;
 
-pub(crate) use body::{Body, trailers};
+pub(crate) use body::Body;
 pub(crate) use call::{Received, RequestSummary, Unary, answer, answer_range, receive, refuse};
 pub(crate) use health::{HealthService, health};
 pub(crate) use leader::{leader_is_lost, requires_leader};
-pub(crate) use message::{MessageReader, PREFIX, SEND_LIMIT as MESSAGE_LIMIT, encode_into};
+pub(crate) use message::{MessageReader, PREFIX, SEND_LIMIT as MESSAGE_LIMIT, decode, encode_into};
 pub(crate) use messages::Messages;
+pub(crate) use parts::{Part, Parts};
 pub(crate) use response_sender::ResponseSender;
 pub(crate) use rpc::Rpc;
 pub(crate) use slow::SlowLog;

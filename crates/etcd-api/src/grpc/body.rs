@@ -9,7 +9,7 @@ use http_body::{Frame, SizeHint};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
-use super::stream::{Part, ResponseItems};
+use super::{Part, Parts};
 use crate::api::OpenStream;
 use crate::trace::Traced;
 
@@ -36,7 +36,7 @@ enum Kind {
     /// The frame of the only message. It is followed by `grpc-status: 0`.
     Message(Bytes),
     Success,
-    Stream(ResponseItems),
+    Stream(Box<dyn Parts>),
     Http(axum::body::Body),
 }
 
@@ -47,7 +47,7 @@ impl Body {
     }
 
     /// Returns a body that sends the messages of a stream.
-    pub(super) fn stream(messages: ResponseItems) -> Self {
+    pub(super) fn stream(messages: Box<dyn Parts>) -> Self {
         Kind::Stream(messages).into()
     }
 
@@ -90,7 +90,7 @@ impl Kind {
                 Poll::Ready(Some(Ok(Frame::trailers(success()))))
             }
             Self::Stream(messages) => {
-                let Poll::Ready(part) = messages.poll(context) else { return Poll::Pending };
+                let Poll::Ready(part) = messages.poll_part(context) else { return Poll::Pending };
                 Poll::Ready(Some(match part {
                     Part::Bytes(bytes) => Ok(Frame::data(bytes)),
                     Part::End(ended) => {
@@ -146,7 +146,7 @@ impl http_body::Body for Body {
 }
 
 /// Returns the trailers for the result of a call.
-pub(crate) fn trailers(ended: &Result<(), Status>) -> HeaderMap {
+fn trailers(ended: &Result<(), Status>) -> HeaderMap {
     let Err(status) = ended else { return success() };
     let mut trailers = HeaderMap::with_capacity(2);
     if status.add_header(&mut trailers).is_err() {

@@ -229,8 +229,7 @@ pub(crate) async fn receive<M: Message + Default>(
     let bytes = message.finish()?;
     call.metrics.rpcs().received(call.rpc, bytes.len());
     let size = bytes.len();
-    let request = M::decode(bytes)
-        .map_err(|error| Status::internal(format!("grpc: error unmarshalling request: {error}")))?;
+    let request = message::decode(bytes)?;
     let (for_learner, access) = rules(&request);
     call.admit(headers, for_learner)?;
     if matches!(access, Access::User | Access::Admin) {

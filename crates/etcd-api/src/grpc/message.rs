@@ -44,6 +44,14 @@ pub(crate) fn encode_into<M: Message>(message: &M, out: &mut BytesMut) -> Result
     Ok(())
 }
 
+/// Decodes a request without its frame.
+///
+/// # Errors
+/// `Internal`, with the text of grpc-go.
+pub(crate) fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
+    M::decode(bytes).map_err(|error| Status::internal(format!("grpc: error unmarshalling request: {error}")))
+}
+
 /// Reads the only message of a request.
 ///
 /// A message that arrives in one piece is not copied.

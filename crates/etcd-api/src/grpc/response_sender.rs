@@ -5,16 +5,15 @@ use http::Response;
 use tokio::sync::mpsc;
 use tonic::Status;
 
-use super::call::with_content_type;
-use super::stream::{Item, QUEUE, ResponseItems};
-use super::{Body, message};
+use super::stream::{QUEUE, QueuedParts};
+use super::{Body, Part, Parts as _, message};
 use crate::Error;
 use crate::api::OpenStream;
 use crate::metrics::{Count as _, Ongoing};
 
 /// Sends the messages of a response. If it is dropped without [`ResponseSender::end`], the response is incomplete.
 pub(crate) struct ResponseSender {
-    queue: mpsc::Sender<Item>,
+    queue: mpsc::Sender<Part>,
     ongoing: Ongoing,
     stream: OpenStream,
 }
@@ -24,8 +23,8 @@ impl ResponseSender {
     /// has not read.
     pub(crate) fn open(ongoing: Ongoing, stream: OpenStream) -> (Self, Response<Body>) {
         let (queue, messages) = mpsc::channel(QUEUE);
-        let body = Body::stream(ResponseItems::new(messages)).counted(stream.clone());
-        (Self { queue, ongoing, stream }, with_content_type(body))
+        let response = QueuedParts::new(messages).into_response().map(|body| body.counted(stream.clone()));
+        (Self { queue, ongoing, stream }, response)
     }
 
     /// Sends a message. Waits until the client can receive it.
@@ -35,7 +34,7 @@ impl ResponseSender {
     pub(crate) async fn send(&self, message: &impl Message) -> Result<(), Error> {
         let frame = message::encode(message).map_err(|status| Error::Unknown(status.message().into()))?;
         let (size, frame) = (frame.len(), self.stream.count(frame)?);
-        self.queue.send(Item::Message(frame)).await.map_err(|_| Error::Canceled)?;
+        self.queue.send(Part::Bytes(frame)).await.map_err(|_| Error::Canceled)?;
         self.ongoing.sent(1, size);
         Ok(())
     }
@@ -49,6 +48,6 @@ impl ResponseSender {
     pub(crate) async fn end(mut self, status: Status) {
         self.ongoing.done(status.code());
         // If the client has disconnected, it does not need the status.
-        let _gone = self.queue.send(Item::End(Err(status))).await;
+        let _gone = self.queue.send(Part::End(Err(status))).await;
     }
 }

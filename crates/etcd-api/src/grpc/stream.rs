@@ -20,8 +20,8 @@ use tonic::{Code, Status};
 
 #[cfg(test)]
 use super::Rpc;
-use super::call::{receive, refuse, with_content_type};
-use super::{Body, message};
+use super::call::{receive, refuse};
+use super::{Body, Part, Parts, message};
 use crate::Error;
 use crate::api::Call;
 use crate::body::RequestBody;
@@ -79,12 +79,12 @@ pub(super) fn produce(
     deadline: Option<Instant>,
     producer: Producer,
 ) -> Response<Body> {
-    let (queue, items) = mpsc::channel(QUEUE);
+    let (queue, parts) = mpsc::channel(QUEUE);
     let (runtime, slot) = (Handle::current(), Arc::new(slot));
-    let messages = ResponseItems { items, slot: Some(Arc::clone(&slot)) };
+    let messages = QueuedParts { parts, slot: Some(Arc::clone(&slot)) };
     let sink = Sink { queue, runtime, deadline, ongoing, slot, unsent: Cell::new(0) };
     tokio::task::spawn_blocking(move || sink.run(producer));
-    with_content_type(Body::stream(messages))
+    messages.into_response()
 }
 
 async fn prepare<S: ServerStream>(
@@ -104,24 +104,13 @@ async fn prepare<S: ServerStream>(
 
 /// Sends the parts of a response.
 pub(crate) struct Sink {
-    queue: mpsc::Sender<Item>,
+    queue: mpsc::Sender<Part>,
     runtime: Handle,
     deadline: Option<Instant>,
     ongoing: Ongoing,
     slot: Arc<Slot>,
     /// The remaining bytes of the current message, which [`Sink::begin_message`] has started.
     unsent: Cell<usize>,
-}
-
-/// An item in the queue for the client.
-#[derive(Debug)]
-pub(super) enum Item {
-    /// A message with its frame, or a part of it.
-    Message(Bytes),
-    /// The end of the response, after a complete message.
-    End(Result<(), Status>),
-    /// The end of the response, inside a message.
-    Cut(Status),
 }
 
 impl Sink {
@@ -153,7 +142,7 @@ impl Sink {
             return Err(Error::DeadlineExceeded);
         }
         let size = part.len();
-        self.put(Item::Message(part))?;
+        self.put(Part::Bytes(part))?;
         self.unsent.set(self.unsent.get().saturating_sub(size));
         self.slot.takes(size);
         Ok(())
@@ -173,8 +162,8 @@ impl Sink {
         let ended = producer(&self).map_err(Status::from);
         self.ongoing.done(ended.as_ref().map_or_else(Status::code, |()| Code::Ok));
         let last = match ended {
-            Err(status) if self.unsent.get() > 0 => Item::Cut(status),
-            ended => Item::End(ended),
+            Err(status) if self.unsent.get() > 0 => Part::Cut(status),
+            ended => Part::End(ended),
         };
         if self.is_wanted() {
             if self.put(last).is_err() {
@@ -184,7 +173,7 @@ impl Sink {
         } else {
             // The deadline has passed, or the client does not read. An incomplete message can only be ended with a
             // reset. If the client has set a deadline, it reports that the deadline has passed.
-            if matches!(last, Item::Cut(_)) {
+            if matches!(last, Part::Cut(_)) {
                 self.slot.ended().cancel();
             }
             if self.queue.try_send(last).is_err() {
@@ -195,11 +184,11 @@ impl Sink {
         self.slot.stalls();
     }
 
-    fn put(&self, item: Item) -> Result<(), Error> {
-        let item = match self.queue.try_send(item) {
+    fn put(&self, part: Part) -> Result<(), Error> {
+        let part = match self.queue.try_send(part) {
             Ok(()) => return Ok(()),
             Err(mpsc::error::TrySendError::Closed(_)) => return Err(Error::Canceled),
-            Err(mpsc::error::TrySendError::Full(item)) => item,
+            Err(mpsc::error::TrySendError::Full(part)) => part,
         };
         self.slot.stalls();
         let left = self.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
@@ -207,7 +196,7 @@ impl Sink {
         self.runtime.block_on(async {
             tokio::select! {
                 () = self.slot.ended().cancelled() => Err(Error::TooManyRequests),
-                sent = tokio::time::timeout(limit, self.queue.send(item)) => match sent {
+                sent = tokio::time::timeout(limit, self.queue.send(part)) => match sent {
                     Ok(Ok(())) => Ok(()),
                     Ok(Err(_gone)) => Err(Error::Canceled),
                     Err(_elapsed) => {
@@ -220,41 +209,29 @@ impl Sink {
     }
 }
 
-/// The items of a response, for its body.
-pub(super) struct ResponseItems {
-    items: mpsc::Receiver<Item>,
+/// The parts of a response that wait for the client.
+pub(super) struct QueuedParts {
+    parts: mpsc::Receiver<Part>,
     /// Held until the last byte is sent.
     slot: Option<Arc<Slot>>,
 }
 
-impl ResponseItems {
-    /// Returns the items of a response with few and small messages, which needs no slot.
-    pub(super) fn new(items: mpsc::Receiver<Item>) -> Self {
-        Self { items, slot: None }
-    }
-
-    /// Returns a token that is cancelled when the response must end, even if the client does not read it.
-    pub(super) fn ended(&self) -> Option<&CancellationToken> {
-        self.slot.as_ref().map(|slot| slot.ended())
-    }
-
-    /// Returns the next part. The last one contains the result of the call.
-    pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<Part> {
-        self.items.poll_recv(context).map(|item| match item {
-            Some(Item::Message(part)) => Part::Bytes(part),
-            Some(Item::End(ended)) => Part::End(ended),
-            Some(Item::Cut(status)) => Part::Cut(status),
-            None => Part::Cut(Status::internal("the answer was cut off")),
-        })
+impl QueuedParts {
+    /// Returns the queue of a response with few and small messages, which needs no slot.
+    pub(super) fn new(parts: mpsc::Receiver<Part>) -> Self {
+        Self { parts, slot: None }
     }
 }
 
-/// A part of a body.
-pub(super) enum Part {
-    Bytes(Bytes),
-    End(Result<(), Status>),
-    /// The end inside a message.
-    Cut(Status),
+impl Parts for QueuedParts {
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part> {
+        let cut = || Part::Cut(Status::internal("the answer was cut off"));
+        self.parts.poll_recv(context).map(|part| part.unwrap_or_else(cut))
+    }
+
+    fn ended(&self) -> Option<&CancellationToken> {
+        self.slot.as_ref().map(|slot| slot.ended())
+    }
 }
 
 /// All parts that a producer has sent, and the result.
@@ -280,9 +257,9 @@ pub(crate) fn take(
     let mut parts = Vec::new();
     let ended = loop {
         match messages.blocking_recv() {
-            Some(Item::Message(part)) => parts.push(part),
-            Some(Item::End(ended)) => break ended,
-            Some(Item::Cut(status)) => break Err(status),
+            Some(Part::Bytes(part)) => parts.push(part),
+            Some(Part::End(ended)) => break ended,
+            Some(Part::Cut(status)) => break Err(status),
             None => break Err(Status::internal("cut off")),
         }
     };

@@ -1,23 +1,22 @@
 //! `LeaseKeepAlive`: a stream of renewals, with a response for each.
 
-use std::future::{Future, Ready, ready};
-use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
+use bytes::BytesMut;
 use etcd_proto::etcdserverpb::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
-use etcd_proto::prost::Message as _;
-use futures_util::stream::{Stream, StreamExt as _};
-use http::{HeaderMap, Request, Response};
+use futures_util::FutureExt as _;
+use futures_util::future::BoxFuture;
+use futures_util::stream::{self, BoxStream, StreamExt as _};
+use http::{HeaderMap, Response};
 use tokio::sync::mpsc;
-use tonic::server::{Grpc, StreamingService};
-use tonic::{Code, Status, Streaming};
-use tonic_prost::ProstCodec;
+use tokio::task::JoinHandle;
+use tonic::{Code, Status};
 use tracing::warn;
 
 use crate::Error;
-use crate::api::{Call, SMALL};
+use crate::api::{Call, Gate, SMALL};
 use crate::body::RequestBody;
-use crate::grpc::{Body, Rpc, refuse};
+use crate::grpc::{Body, Messages, Part, Parts, Rpc, decode, encode_into, refuse};
 use crate::metrics::{Count as _, Metrics, Ongoing};
 
 /// The maximum number of renewals of a stream that wait in memory. Further ones remain in the window of the
@@ -27,6 +26,9 @@ const QUEUE: usize = 64 << 10;
 /// The maximum number of concurrent renewals of a stream, if another member is the leader.
 const UNDER_WAY: usize = 16;
 
+/// Responses that are ready are passed to the connection together, up to about this size.
+const CHUNK: usize = 16 << 10;
+
 /// Answers a call.
 pub(crate) async fn keep_alive(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
     let ongoing = call.metrics.ongoing(call.rpc);
@@ -34,21 +36,48 @@ pub(crate) async fn keep_alive(call: &Call, headers: &HeaderMap, body: &mut Requ
         Ok(()) => call.replica.permit(&call.caller, call.rpc.access()).await,
         refused => refused,
     };
-    let stream = match admitted.and_then(|()| call.open_stream()) {
-        Ok(stream) => stream,
+    let memory = match admitted.and_then(|()| call.open_stream()) {
+        Ok(memory) => memory,
         Err(error) => return refuse(ongoing, error.into()),
     };
     // A request only contains a number.
-    let mut grpc = Grpc::new(ProstCodec::default()).max_decoding_message_size(SMALL);
-    let service = KeepAlives { call: call.clone(), ongoing: Some(ongoing) };
-    let mut request = Request::new(axum::body::Body::from(std::mem::take(body)));
-    request.headers_mut().clone_from(headers);
-    let response = grpc.streaming(service, request).await;
-    response.map(|body| Body::http(axum::body::Body::new(body)).counted(stream))
+    let requests = Messages::new(std::mem::take(body), SMALL, Gate::new(call.clone()));
+    let (queue, mut waiting) = mpsc::channel(QUEUE);
+    let reader = tokio::spawn(read_all(requests, queue, call.metrics.clone()));
+    let (for_renewals, for_end) = (call.clone(), call.clone());
+    let renewals = stream::poll_fn(move |context| waiting.poll_recv(context))
+        .map(move |id| renew(for_renewals.clone(), id))
+        .buffered(UNDER_WAY)
+        .boxed();
+    let ended = async move { for_end.ended().await }.boxed();
+    let responses = RenewalResponses { renewals, ended, outcome: None, reader, ongoing };
+    responses.into_response().map(|body| body.counted(memory))
+}
+
+/// Reads the requests as they arrive. Otherwise, unread frames would fill the window of the connection.
+async fn read_all(mut requests: Messages, queue: mpsc::Sender<Result<i64, Status>>, metrics: Metrics) {
+    while let Some(bytes) = requests.next().await.transpose() {
+        let id = bytes.and_then(|bytes| {
+            metrics.rpcs().received(Rpc::LeaseKeepAlive, bytes.len());
+            decode(bytes).map(|LeaseKeepAliveRequest { id }| id)
+        });
+        // A client that disconnects is not a failure.
+        if let Err(status) = &id
+            && status.code() != Code::Cancelled
+        {
+            warn!(error = %status.message(), "failed to receive lease keepalive request from gRPC stream");
+            metrics.count_stream_failure("receive", "lease-keepalive");
+        }
+        let is_last = id.is_err();
+        if queue.send(id).await.is_err() || is_last {
+            return;
+        }
+    }
 }
 
 /// Renews a lease. If it does not exist, the TTL in the response is 0.
-async fn renew(call: &Call, id: i64) -> Result<LeaseKeepAliveResponse, Error> {
+async fn renew(call: Call, id: Result<i64, Status>) -> Result<LeaseKeepAliveResponse, Status> {
+    let id = id?;
     // Created before the renewal, because clients conclude that the lease was still alive at the revision in the
     // header.
     let mut header = None;
@@ -60,113 +89,44 @@ async fn renew(call: &Call, id: i64) -> Result<LeaseKeepAliveResponse, Error> {
     Ok(LeaseKeepAliveResponse { header, id, ttl })
 }
 
-struct KeepAlives {
-    call: Call,
-    ongoing: Option<Ongoing>,
-}
-
-type Answer = Result<LeaseKeepAliveResponse, Status>;
-
-impl StreamingService<LeaseKeepAliveRequest> for KeepAlives {
-    type Response = LeaseKeepAliveResponse;
-    type ResponseStream = Pin<Box<dyn Stream<Item = Answer> + Send>>;
-    type Future = Ready<Result<tonic::Response<Self::ResponseStream>, Status>>;
-
-    fn call(&mut self, request: tonic::Request<Streaming<LeaseKeepAliveRequest>>) -> Self::Future {
-        let Some(ongoing) = self.ongoing.take() else {
-            return ready(Err(Status::internal("a stream is served once")));
-        };
-        let (queue, waiting) = mpsc::channel(QUEUE);
-        tokio::spawn(drain(request.into_inner(), queue, self.call.metrics.clone()));
-        let call = self.call.clone();
-        let answers = Waiting(waiting).map(move |id| answer(call.clone(), id)).buffered(UNDER_WAY);
-        let call = self.call.clone();
-        let ended = Box::pin(async move { call.ended().await });
-        ready(Ok(tonic::Response::new(Box::pin(RenewalResponses {
-            answers: Box::pin(answers),
-            ended,
-            ongoing,
-        }))))
-    }
-}
-
-async fn answer(call: Call, id: Result<i64, Status>) -> Answer {
-    Ok(renew(&call, id?).await?)
-}
-
-/// Reads the requests as they arrive. Otherwise, unread frames would fill the window of the connection.
-async fn drain(
-    mut requests: Streaming<LeaseKeepAliveRequest>,
-    queue: mpsc::Sender<Result<i64, Status>>,
-    metrics: Metrics,
-) {
-    loop {
-        let next = tokio::select! {
-            next = requests.message() => next,
-            () = queue.closed() => return,
-        };
-        let (id, is_last) = match next {
-            Ok(Some(request)) => {
-                metrics.rpcs().received(Rpc::LeaseKeepAlive, request.encoded_len());
-                (Ok(request.id), false)
-            }
-            Ok(None) => return,
-            Err(status) => {
-                // A client that goes away is no failure.
-                if !matches!(status.code(), Code::Cancelled | Code::Unknown) {
-                    warn!(error = %status.message(), "failed to receive lease keepalive request from gRPC stream");
-                    metrics.count_stream_failure("receive", "lease-keepalive");
-                }
-                (Err(status), true)
-            }
-        };
-        if queue.send(id).await.is_err() || is_last {
-            return;
-        }
-    }
-}
-
-/// The receiver of the queue as a stream.
-struct Waiting<T>(mpsc::Receiver<T>);
-
-impl<T> Stream for Waiting<T> {
-    type Item = T;
-
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<T>> {
-        self.0.poll_recv(context)
-    }
-}
-
-/// The responses of the stream, which are counted. The stream ends after the last one, or when the server must end
-/// it.
-struct RenewalResponses<S, E> {
-    answers: S,
+/// The responses of a stream, in the order of the requests.
+struct RenewalResponses {
+    renewals: BoxStream<'static, Result<LeaseKeepAliveResponse, Status>>,
     /// Completes with the reason when the server must end the stream.
-    ended: E,
+    ended: BoxFuture<'static, Error>,
+    /// The result of the call, until the responses before it are sent.
+    outcome: Option<Result<(), Status>>,
+    reader: JoinHandle<()>,
     ongoing: Ongoing,
 }
 
-impl<S, E> Stream for RenewalResponses<S, E>
-where
-    S: Stream<Item = Answer> + Unpin,
-    E: Future<Output = Error> + Unpin,
-{
-    type Item = Answer;
-
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Answer>> {
-        let next = match self.answers.poll_next_unpin(context) {
-            // Only checked if there is no response to send, which happens regularly.
-            Poll::Pending => match Pin::new(&mut self.ended).poll(context) {
-                Poll::Pending => return Poll::Pending,
-                Poll::Ready(error) => Some(Err(error.into())),
-            },
-            Poll::Ready(next) => next,
-        };
-        match &next {
-            Some(Ok(answer)) => self.ongoing.sent(1, answer.encoded_len()),
-            Some(Err(status)) => self.ongoing.done(status.code()),
-            None => self.ongoing.done(Code::Ok),
+impl Parts for RenewalResponses {
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part> {
+        let (mut chunk, mut messages) = (BytesMut::new(), 0);
+        while self.outcome.is_none() && chunk.len() < CHUNK {
+            let Poll::Ready(next) = self.renewals.poll_next_unpin(context) else { break };
+            match next.map(|response| encode_into(&response?, &mut chunk)) {
+                Some(Ok(())) => messages += 1,
+                Some(Err(status)) => self.outcome = Some(Err(status)),
+                None => self.outcome = Some(Ok(())),
+            }
         }
-        Poll::Ready(next)
+        if messages > 0 {
+            self.ongoing.sent(messages, chunk.len());
+            return Poll::Ready(Part::Bytes(chunk.freeze()));
+        }
+        let outcome = match self.outcome.take() {
+            Some(outcome) => outcome,
+            // Only checked if there is no response to send, which happens regularly.
+            None => Err(ready!(self.ended.poll_unpin(context)).into()),
+        };
+        self.ongoing.done(outcome.as_ref().map_or_else(Status::code, |()| Code::Ok));
+        Poll::Ready(Part::End(outcome))
+    }
+}
+
+impl Drop for RenewalResponses {
+    fn drop(&mut self) {
+        self.reader.abort();
     }
 }

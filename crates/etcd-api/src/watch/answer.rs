@@ -1,7 +1,6 @@
 //! Serves watch streams over HTTP/2.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -9,11 +8,8 @@ use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
 use etcd_http::room;
-use etcd_proto::etcdserverpb::WatchRequest;
-use etcd_proto::prost::Message as _;
 use etcd_watch::Response as Watched;
-use http::{HeaderMap, HeaderValue, Response, header};
-use http_body::Frame;
+use http::{HeaderMap, Response};
 use tokio::task::JoinHandle;
 use tonic::{Code, Status};
 use tracing::warn;
@@ -22,7 +18,7 @@ use super::Session;
 use super::encode::Encoder;
 use crate::api::{Call, Gate};
 use crate::body::RequestBody;
-use crate::grpc::{Body, Messages, Rpc, refuse, trailers};
+use crate::grpc::{Body, Messages, Part, Parts, Rpc, decode, refuse};
 use crate::metrics::{Count as _, Ongoing};
 
 /// The approximate size of the chunks that are passed to the connection.
@@ -39,11 +35,8 @@ pub(crate) async fn watch(call: &Call, headers: &HeaderMap, body: &mut RequestBo
     let requests = Messages::new(std::mem::take(body), call.options.receive_limit(), Gate::new(call.clone()));
     let task = tokio::spawn(drive(Arc::clone(&session), requests));
     let (batch, chunk) = (VecDeque::new(), BytesMut::new());
-    let responses =
-        Responses { session, batch, chunk, room: None, task, ongoing, was_idle: false, is_ended: false };
-    let mut response = Response::new(Body::http(axum::body::Body::new(responses)).counted(memory));
-    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    response
+    let responses = Responses { session, batch, chunk, room: None, task, ongoing, was_idle: false };
+    responses.into_response().map(|body| body.counted(memory))
 }
 
 /// Reads requests until the stream ends.
@@ -71,11 +64,9 @@ async fn read(session: &Session, mut requests: Messages) -> Status {
             Err(status) => return status,
         };
         session.call.metrics.rpcs().received(Rpc::Watch, bytes.len());
-        match WatchRequest::decode(bytes) {
+        match decode(bytes) {
             Ok(request) => session.request(request).await,
-            Err(error) => {
-                return Status::internal(format!("grpc: error unmarshalling request: {error}"));
-            }
+            Err(status) => return status,
         }
     }
 }
@@ -92,7 +83,6 @@ struct Responses {
     ongoing: Ongoing,
     /// Whether nothing was there at the last poll.
     was_idle: bool,
-    is_ended: bool,
 }
 
 impl Responses {
@@ -157,26 +147,15 @@ impl Responses {
     }
 }
 
-impl http_body::Body for Responses {
-    type Data = Bytes;
-    type Error = Infallible;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        if self.is_ended {
-            return Poll::Ready(None);
-        }
-        match self.poll_chunk(context) {
-            Poll::Pending => Poll::Pending,
-            Poll::Ready(Ok(chunk)) => Poll::Ready(Some(Ok(Frame::data(chunk)))),
-            Poll::Ready(Err(status)) => {
+impl Parts for Responses {
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part> {
+        self.poll_chunk(context).map(|chunk| match chunk {
+            Ok(chunk) => Part::Bytes(chunk),
+            Err(status) => {
                 self.ongoing.done(status.code());
-                self.is_ended = true;
-                Poll::Ready(Some(Ok(Frame::trailers(trailers(&Err(status))))))
+                Part::End(Err(status))
             }
-        }
+        })
     }
 }
 

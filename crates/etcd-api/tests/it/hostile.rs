@@ -78,6 +78,11 @@ async fn damaged_calls_get_a_grpc_status() {
     check(put, &gzip, b"\0\0\0\0\0", Code::Unimplemented, "grpc-encoding \"gzip\"").await;
     check(put, &[GRPC, ("grpc-timeout", "soon")], b"\0\0\0\0\0", Code::Internal, "malformed grpc-timeout")
         .await;
+    let renew = "/etcdserverpb.Lease/LeaseKeepAlive";
+    check(renew, &[GRPC], b"", Code::Ok, "").await;
+    check(renew, &[GRPC], b"\0\0\0\0\x01\x08", Code::Internal, "grpc: error unmarshalling request: ").await;
+    check(renew, &[GRPC], b"\0\0\0\0\x09ab", Code::Internal, "ends inside a message").await;
+    check(renew, &[GRPC], b"\0\xff\xff\xff\xff", Code::ResourceExhausted, "(4294967295 vs. 65536)").await;
     check("/nothing", &[GRPC], b"", Code::Unimplemented, "malformed method name: \"/nothing\"").await;
     check("/a.B/C", &[GRPC], b"", Code::Unimplemented, "unknown service a.B").await;
     check("/etcdserverpb.KV/C", &[GRPC], b"", Code::Unimplemented, "unknown method C").await;

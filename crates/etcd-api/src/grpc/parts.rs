@@ -1,0 +1,44 @@
+//! The source of a response that is sent in parts.
+//!
+//! There are two kinds. Watches and lease renewals create their messages when the connection asks for them. All other
+//! calls fill a [queue](super::stream::QueuedParts) from a task or a thread.
+
+use std::task::{Context, Poll};
+
+use bytes::Bytes;
+use http::Response;
+use tokio_util::sync::CancellationToken;
+use tonic::Status;
+
+use super::Body;
+use super::call::with_content_type;
+
+/// A part of a response.
+#[derive(Debug)]
+pub(crate) enum Part {
+    /// Messages with their frames, or a piece of one.
+    Bytes(Bytes),
+    /// The end of the response, after a complete message.
+    End(Result<(), Status>),
+    /// The end of the response, inside a message.
+    Cut(Status),
+}
+
+/// Gives the parts of a response.
+pub(crate) trait Parts: Send + 'static {
+    /// Returns the next part. It is not called again after the end.
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part>;
+
+    /// Returns a token that is cancelled when the response must end, even if the client does not read it.
+    fn ended(&self) -> Option<&CancellationToken> {
+        None
+    }
+
+    /// Returns the gRPC response with these parts.
+    fn into_response(self) -> Response<Body>
+    where
+        Self: Sized,
+    {
+        with_content_type(Body::stream(Box::new(self)))
+    }
+}
