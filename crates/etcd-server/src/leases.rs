@@ -71,7 +71,8 @@ impl ServerReplica {
         let renew = async {
             loop {
                 let outcome = match self.leader() {
-                    Leader::Here => self.renew_here(id).await,
+                    // Boxed, because it is rare and large.
+                    Leader::Here => Box::pin(self.renew_here(id)).await,
                     Leader::At(urls) => self.renew_there(&urls, id).await,
                     Leader::None => Err(Refusal::NotPrimary),
                 };

@@ -57,7 +57,8 @@ impl LeaseNode for ServerReplica {
         if let Some(ttl) = self.renew_at_once(id).await {
             return Ok(ttl);
         }
-        let renewed = timeout(self.0.options.request_timeout, self.renew_here(id)).await;
+        // Boxed, because it is rare and large.
+        let renewed = Box::pin(timeout(self.0.options.request_timeout, self.renew_here(id))).await;
         renewed.unwrap_or(Err(Refusal::Behind)).map_err(LeaseRefusal::from)
     }
 

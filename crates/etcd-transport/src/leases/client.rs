@@ -131,8 +131,10 @@ impl LeaseClient {
                 Ok(answer) => return Ok(answer),
             }
         }
-        let connection =
-            Exchange::open(&self.0.shared.connector(), &target).await.map_err(|error| failed(&error))?;
+        // Boxed, because the state of a TLS handshake would otherwise be copied with each request.
+        let connection = Box::pin(Exchange::open(&self.0.shared.connector(), &target))
+            .await
+            .map_err(|error| failed(&error))?;
         match self.once(connection, &target, path, question).await {
             Err(AskError::Connection(error)) => Err(failed(&error)),
             Err(AskError::Answer(error)) => Err(error),
