@@ -89,7 +89,6 @@ fn replay(
 /// Replays the given segments. Returns the scan of the last one, and its bytes.
 fn replay_from(segments: &[Segment], dir: &Path, replay: &mut Replay) -> Result<(Scan, Vec<u8>), OpenError> {
     let mut crc = None;
-    let mut end = None;
     for (position, segment) in segments.iter().enumerate() {
         let path = segment.name.path(dir);
         let bytes = read(&*segment.file, &path)?;
@@ -97,8 +96,10 @@ fn replay_from(segments: &[Segment], dir: &Path, replay: &mut Replay) -> Result<
         let scanned =
             scan(&bytes, crc.or_else(|| segment.name.first_crc()), last, |_, record| replay.record(record))
                 .map_err(|(offset, damage)| OpenError::Damaged { path, offset, damage })?;
+        if last {
+            return Ok((scanned, bytes));
+        }
         crc = Some(scanned.crc);
-        end = Some((scanned, bytes));
     }
-    end.ok_or_else(|| OpenError::NotFound { dir: dir.to_path_buf() })
+    Err(OpenError::NotFound { dir: dir.to_path_buf() })
 }

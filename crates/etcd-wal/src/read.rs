@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::decode::{Decoder, LostWord, Step};
+use crate::decode::{Decoder, LostWord, Step, is_zero};
 use crate::disk::DiskFile;
 use crate::error::At as _;
 use crate::{Damage, OpenError, Record};
@@ -10,14 +10,26 @@ use crate::{Damage, OpenError, Record};
 /// Maximum length of a segment, in bytes. A segment is read into memory as a whole.
 const MAX_SEGMENT: u64 = 2 << 30;
 
+/// The number of bytes in one read.
+const BLOCK: usize = 256 << 10;
+
 /// Reads a whole segment.
+///
+/// The unused part of a segment holds zeros. They are not copied, so the kernel needs no memory for that part.
 pub(crate) fn read(file: &dyn DiskFile, path: &Path) -> Result<Vec<u8>, OpenError> {
     let length = file.len().at(path)?;
     if length > MAX_SEGMENT {
         return Err(OpenError::TooLarge { path: path.to_path_buf(), length });
     }
     let mut bytes = vec![0; length as usize];
-    file.read_at(&mut bytes, 0).at(path)?;
+    let mut block = vec![0; BLOCK.min(bytes.len())];
+    for (target, offset) in bytes.chunks_mut(BLOCK).zip((0..).step_by(BLOCK)) {
+        let block = &mut block[..target.len()];
+        file.read_at(block, offset).at(path)?;
+        if !is_zero(block) {
+            target.copy_from_slice(block);
+        }
+    }
     Ok(bytes)
 }
 
@@ -60,5 +72,23 @@ pub(crate) fn scan(
             }
             _ => Err((offset, Damage::Incomplete)),
         };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Disk as _, FsDisk};
+
+    #[test]
+    fn bytes_after_empty_blocks_are_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("segment");
+        let mut bytes = vec![0; 4 * BLOCK + 3];
+        for position in [0, 3 * BLOCK - 1, 4 * BLOCK + 2] {
+            bytes[position] = 1;
+        }
+        std::fs::write(&path, &bytes).unwrap();
+        assert!(read(&*FsDisk.open(&path, false).unwrap(), &path).unwrap() == bytes);
     }
 }
