@@ -66,7 +66,7 @@ fn send(source: &dyn SnapshotSource, sink: &Sink) -> Result<(), Error> {
                 "successfully sent database snapshot to client"
             );
         }
-        Err(error) => warn!(size, %error, "did not send the database snapshot to its end"),
+        Err(error) => warn!(size, %error, "could not send the whole database snapshot"),
     }
     finished
 }

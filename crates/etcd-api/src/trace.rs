@@ -13,8 +13,8 @@ pub trait Tracer: Send + Sync + 'static {
 
 /// The span of a running call.
 pub trait Span: Send + Sync {
-    /// Runs the work of the call to its end. An implementation can make the span available to it, so that a part of the work
-    /// can have a span of its own.
+    /// Runs the work of the call to completion. An implementation can make the span available to it, so that a part of
+    /// the work can have a span of its own.
     fn run<'a>(&self, work: BoxFuture<'a, ()>) -> BoxFuture<'a, ()> {
         work
     }

@@ -49,7 +49,7 @@ struct Shared {
     kinds: AtomicU8,
     /// The number of successful requests that needed space.
     grown: AtomicU64,
-    /// This number when a NOSPACE alarm was last cleared.
+    /// The value of `grown` when a NOSPACE alarm was last cleared.
     grown_at_clear: AtomicU64,
 }
 

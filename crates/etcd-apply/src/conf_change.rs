@@ -12,7 +12,7 @@ pub enum ConfChangeError {
     #[error("malformed membership change")]
     Malformed(#[from] DecodeError),
     /// Type, node and context do not match.
-    #[error("membership change that makes no sense")]
+    #[error("inconsistent membership change")]
     Meaning(#[from] DecodeChangeError),
     /// This server only supports changes of one member at a time, like etcd.
     #[error("membership change of {0} members at once")]

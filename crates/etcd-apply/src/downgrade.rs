@@ -70,7 +70,7 @@ impl DowngradeState {
         if downgrade.enabled {
             warn!(target_version = downgrade.target, "The server is ready to downgrade");
         } else {
-            info!("the cluster is not to be downgraded any more");
+            info!("the cluster downgrade is no longer enabled");
         }
         let json = serde_json::to_vec(&downgrade)
             .unwrap_or_else(|error| unreachable!("a downgrade as JSON: {error}"));

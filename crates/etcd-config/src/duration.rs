@@ -49,7 +49,7 @@ fn parse_part(text: &str) -> Option<(u64, &str)> {
     let mut step = u128::from(scale);
     let mut part = 0_u128;
     let mut divisor = 1_u128;
-    // More than eighteen digits make no difference, because the longest unit has thirteen.
+    // Eighteen digits are enough: the longest unit, in nanoseconds, has only thirteen digits.
     for digit in fraction.bytes().take(18) {
         part = part * 10 + u128::from(digit - b'0');
         divisor *= 10;

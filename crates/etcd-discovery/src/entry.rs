@@ -44,7 +44,7 @@ pub(crate) fn check(entry: &Entry) -> Result<String, DiscoveryError> {
     let mut names = map.names();
     match (names.next(), names.next()) {
         (Some(name), None) if !name.is_empty() => Ok(name.to_owned()),
-        _ => Err(invalid(format!("{:?} has not exactly one name", shorten(&entry.value)))),
+        _ => Err(invalid(format!("{:?} must have exactly one name", shorten(&entry.value)))),
     }
 }
 

@@ -55,7 +55,7 @@ pub struct Found {
     /// those members publish their names.
     pub members: UrlsMap,
     /// The name that peers must have in their certificates if no CA for peers was given: the domain, if any
-    /// URL is `https`. Without such a certificate, forged records are useless.
+    /// URL is `https`. So an attacker needs such a certificate, not just forged records.
     pub server_name: Option<String>,
 }
 
@@ -172,7 +172,7 @@ impl<'a> Entries<'a> {
             return Err(DnsError::NothingFound { causes });
         }
         for cause in causes.drain(..) {
-            info!(error = cause, "found members with the other service only");
+            info!(error = cause, "one SRV lookup failed; using the records of the other service");
         }
         let name = &self.options.name;
         let prefix = format!("{name}=");
@@ -181,7 +181,7 @@ impl<'a> Entries<'a> {
         }
         let tls = self.pairs.iter().filter(|pair| pair.contains("=https://")).count();
         if tls > 0 && tls < self.pairs.len() {
-            warn!("there are SRV records of members with TLS and of members without; publish one kind only");
+            warn!("the SRV records mix members with and without TLS; publish only one kind");
         }
         let members = self.pairs.join(",").parse().map_err(|cause| DnsError::Url { cause })?;
         let server_name = (tls > 0).then(|| self.options.domain.trim_end_matches('.').to_owned());

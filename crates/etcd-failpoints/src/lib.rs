@@ -4,7 +4,7 @@
 //! crate is built with the feature `failpoints`. Then [`start`] reads the settings from the environment and
 //! opens a port for more, in the protocol of Go's gofail, which etcd's own fault injection uses.
 //!
-//! A setting is a list of terms, of which the first one that applies is done: `2*sleep("1s")->50%panic`. The
+//! A setting is a list of terms. The first term that applies is executed: `2*sleep("1s")->50%panic`. The
 //! README lists the actions.
 
 #[cfg(feature = "failpoints")]

@@ -51,7 +51,7 @@ places! {
     RaftBeforeWALSaveSnaphot = "raftBeforeWALSaveSnaphot",
     /// Messages have arrived on a stream from another member. An error drops them.
     RaftDropHeartbeat = "raftDropHeartbeat",
-    /// The log is about to sync. An error counts as one of the disk.
+    /// The log is about to sync. An error is treated as a disk error.
     WalBeforeSync = "walBeforeSync",
     /// The log has synced.
     WalAfterSync = "walAfterSync",
@@ -63,7 +63,7 @@ places! {
     CommitBeforePreCommitHook = "commitBeforePreCommitHook",
     /// A commit has written that index, too.
     CommitAfterPreCommitHook = "commitAfterPreCommitHook",
-    /// The transaction is about to be committed. An error counts as one of the disk.
+    /// The transaction is about to be committed. An error is treated as a disk error.
     BeforeCommit = "beforeCommit",
     /// The transaction is durable.
     AfterCommit = "afterCommit",
@@ -75,21 +75,21 @@ places! {
     DefragOpenFileError = "defragOpenFileError",
     /// A defragmentation is about to copy the rows.
     DefragBeforeCopy = "defragBeforeCopy",
-    /// The same moment. An error makes the copy fail.
+    /// A defragmentation is about to copy the rows. An error makes the copy fail.
     DefragdbFail = "defragdbFail",
     /// The copy is complete, and about to replace the database.
     DefragBeforeRename = "defragBeforeRename",
-    /// A compaction is in the changes of its entry, which are not written yet.
+    /// The record of a scheduled compaction is about to be written.
     CompactBeforeCommitScheduledCompact = "compactBeforeCommitScheduledCompact",
-    /// They are written; the compaction has not begun.
+    /// The record of a scheduled compaction is written. The compaction has not begun.
     CompactAfterCommitScheduledCompact = "compactAfterCommitScheduledCompact",
     /// A compaction is about to remove some rows, but not the last ones.
     CompactBeforeCommitBatch = "compactBeforeCommitBatch",
-    /// A compaction has removed them.
+    /// A compaction has removed some rows, but not the last ones.
     CompactAfterCommitBatch = "compactAfterCommitBatch",
     /// A compaction is about to remove its last rows, and to note that it has finished.
     CompactBeforeSetFinishedCompact = "compactBeforeSetFinishedCompact",
-    /// A compaction has done both.
+    /// A compaction has removed its last rows, and recorded that it has finished.
     CompactAfterSetFinishedCompact = "compactAfterSetFinishedCompact",
     /// The state machine is about to apply a request.
     BeforeApplyOneEntryNormal = "beforeApplyOneEntryNormal",

@@ -103,7 +103,7 @@ fn begin(place: Place) -> io::Result<Option<Duration>> {
         }
         Some(Action::Print) => print(&format!("failpoint print: {}", place.name())),
         Some(Action::Panic) => {
-            // A Rust panic would unwind, and the member would stop in order. Go's ends the process at once.
+            // A Rust panic would unwind, and the member would stop cleanly. A Go panic ends the process at once.
             let _nobody_waits = RESPONDING.lock();
             print(&format!("panic: failpoint panic: {}", place.name()));
             std::process::exit(2);

@@ -4,7 +4,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-/// Lets responses take over one connection, which then stays open and counts until they have finished with it.
+/// Lets responses take over one connection. Until they finish, it stays open and counts against the connection limit.
 #[derive(Debug, Clone, Default)]
 pub struct Upgrades {
     open: TaskTracker,

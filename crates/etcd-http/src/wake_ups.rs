@@ -87,7 +87,7 @@ mod tests {
                 tokio::spawn(async move { respond.send(in_batch(outcome).await) });
                 send
             });
-            // All tasks before this one are waiting when it ends.
+            // When this empty task ends, all earlier tasks are waiting.
             tokio::spawn(async {}).await.unwrap();
             std::thread::spawn(|| outcomes.map(|outcome| outcome.send(()).unwrap())).join().unwrap();
             assert_eq!(connection.await.unwrap(), REQUESTS);

@@ -40,10 +40,10 @@ pub struct ClusterVersion {
 }
 
 impl ClusterVersion {
-    /// The version of a cluster that has not asked all its members for theirs yet.
+    /// The version of a cluster until the versions of all members are known.
     pub const MIN: Self = Self { major: 3, minor: 0 };
-    /// The oldest version of etcd that can be in one cluster with this server. Older ones end at log entries that they do
-    /// not know.
+    /// The oldest version of etcd that can be in one cluster with this server. Older ones crash on log entries that
+    /// they do not know.
     pub const OLDEST: Self = Self { major: 3, minor: 5 };
 
     /// Creates a cluster version.

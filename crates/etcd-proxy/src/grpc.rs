@@ -135,7 +135,7 @@ pub(crate) async fn run(
     proxy.stopping.cancel();
     drain.cancel();
     for port in ports {
-        // The time is limited by the port itself. This limit is for the case that it hangs.
+        // The port has its own timeout. This one only applies if the port hangs.
         drop(timeout(DRAIN_TIMEOUT * 2, port).await);
     }
     info!(address = flags.listen_addr, "stop listening gRPC proxy client requests");

@@ -92,7 +92,7 @@ impl Engine {
         let authenticator =
             Authenticator::new(users.clone(), tokens, settings.bcrypt_cost, settings.uses_common_names);
         let authenticator = Arc::new(authenticator);
-        // The state machine wakes the client that has written first, and then the watchers.
+        // The state machine wakes the writing client before the watchers.
         let mut watching = etcd_watch::Options::default();
         watching.wakes_on_request = true;
         let hub = Hub::start(store.clone(), watching)?;

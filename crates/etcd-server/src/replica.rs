@@ -61,7 +61,7 @@ const FIRST_STORAGE_VERSION: ClusterVersion = ClusterVersion::new(3, 6);
 /// The maximum number of concurrent hashes of the key space. Each of them reads all keys.
 const HASHES_AT_ONCE: usize = 2;
 
-/// The event in the span of a read before which it waits, unless it is serializable. The text is etcd's.
+/// The span event that marks the end of the wait in a linearizable read. The text is etcd's.
 const UP_TO_DATE: &str = "agreement among raft nodes before linearized reading";
 
 /// Options of a replica.

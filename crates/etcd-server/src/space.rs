@@ -90,7 +90,7 @@ pub(crate) async fn watch_space(replica: ServerReplica) -> Infallible {
                 warn!(size, quota = quota.reported(), "message exceeded backend quota; raising alarm");
             }
             Ok(()) => info!(size, quota = quota.reported(), "the database has room again"),
-            Err(error) => warn!(%error, size, "cannot tell the cluster about this member's space yet"),
+            Err(error) => warn!(%error, size, "cannot update the NOSPACE alarm of this member yet"),
         }
     }
 }

@@ -117,7 +117,7 @@ impl StorageBackend for Backend {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        // In this order: a part that no longer waits is in the file.
+        // Check the waiting parts before the file: a part that no longer waits is already in the file.
         let newer = self.unwritten.read().overlapping(offset, out.len());
         self.file.read(offset, out)?;
         newer.copy_over(offset, out);

@@ -46,7 +46,7 @@ impl Meta {
         let find = |key| Ok::<_, StorageError>(table.get(key)?.map(|value| value.value()));
         let get = |key| Ok::<_, StorageError>(find(key)?.unwrap_or_default());
         let bytes = get("bytes")?;
-        // Older files do not have these values. Small rows count twice, and others less.
+        // Older files do not have these values. Estimate them as if all rows were small, which count twice.
         let etcd_bytes = find("etcd_bytes")?.unwrap_or_else(|| bytes.saturating_mul(2));
         let etcd_peak = find("etcd_peak")?.unwrap_or(etcd_bytes);
         Ok(Self { format: get("format")?, mark: get("mark")?, bytes, etcd_bytes, etcd_peak })

@@ -73,8 +73,8 @@ pub(crate) struct Shared {
     used_bytes: AtomicU64,
     /// Size of the rows in `active` and `frozen`, in bytes.
     pending_bytes: AtomicU64,
-    /// The same three sizes in a file of Go's etcd: the highest one, that of the last commit, and that of `active` and
-    /// `frozen`.
+    /// The sizes that the rows would have in a file of Go's etcd: the peak, the size at the last commit, and the size
+    /// of `active` and `frozen`.
     etcd_peak: AtomicU64,
     etcd_used_bytes: AtomicU64,
     etcd_pending_bytes: AtomicU64,

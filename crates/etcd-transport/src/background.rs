@@ -5,8 +5,8 @@ use std::thread;
 
 use tokio::sync::oneshot;
 
-/// Starts a thread with a low priority for `work`: a transfer takes seconds, and the log must not wait for it. The result
-/// waits for the thread.
+/// Starts a thread with a low priority for `work`: a transfer takes seconds, and the log must not wait for it. The
+/// returned future waits for the thread.
 ///
 /// # Errors
 /// If the thread cannot be started or panics, or the error of `work`.

@@ -57,7 +57,7 @@ pub struct Versions {
     /// The version of the storage schema, or `unknown`. Older members do not send it.
     #[serde(default)]
     pub storage: String,
-    /// Version of the program, where a member reports a lower one as its own; Go's etcd has no such field.
+    /// The real version of the program. The reported server version may be lower. Go's etcd has no such field.
     #[serde(rename = "program", default)]
     pub own: String,
 }

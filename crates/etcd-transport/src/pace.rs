@@ -4,8 +4,8 @@ use std::io::{self, Read, Write};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The maximum number of bytes per second. This is a quarter of what a network with 1 Gbit/s carries. The log, which shares the
-/// network, the disk and the processors, has the rest.
+/// The maximum number of bytes per second. This is a quarter of 1 Gbit/s. The limit leaves network, disk and CPU
+/// capacity for the Raft log.
 const MAX_RATE: f64 = 32e6;
 
 /// The number of bytes between two pauses: two milliseconds at the maximum rate.

@@ -95,7 +95,7 @@ impl Store {
             let malformed = || RestoreError::Malformed { key: String::from_utf8_lossy(key).into_owned() };
             match Row::parse(key, value).ok_or_else(malformed)? {
                 Row::Node(path, node) if store.is_valid_path(&path) => store.restore_node(path, node)?,
-                // In another slot, a later event would not replace it.
+                // An event must be in its own slot. Otherwise, later events would not overwrite it.
                 Row::Event(event) if rows::event_key(event.index(), limits.history) == key => {
                     events.push(Arc::new(event));
                 }

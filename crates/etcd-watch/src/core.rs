@@ -319,7 +319,7 @@ impl Core {
         }
     }
 
-    /// Counts one watcher less that is not synced.
+    /// Decrements the number of watchers that are not synced.
     fn mark_synced(&mut self, stream: usize) {
         self.lagging -= 1;
         let consumer = &mut self.streams[stream];

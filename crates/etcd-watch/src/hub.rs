@@ -44,8 +44,8 @@ pub struct Options {
     /// Maximum size of the changes that are read in one round, in bytes, unless one revision alone is larger.
     /// About the size of the largest message.
     pub catch_up_bytes: usize,
-    /// Whether commits leave the tasks of their watchers asleep until [`Hub::wake`]. The thread that applies the
-    /// log uses it to wake the client that has written first.
+    /// If set, commits do not wake the tasks of watchers; [`Hub::wake`] does. This lets the apply thread wake the
+    /// writing client before the watchers.
     pub wakes_on_request: bool,
     /// Maximum number of changes in the lists that are created for watchers in one round, unless one list alone is
     /// larger. Watchers that want the same changes share a list.

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use crate::event::Event;
 use crate::response::{Events, Response};
 
-/// Number of waiting responses from which on they are merged. With fewer, the consumer is not behind, and gets
+/// Responses are merged if at least this many are waiting. With fewer, the consumer is not behind, and gets
 /// a response for each commit.
 const MIN_WAITING: usize = 64;
 

@@ -113,7 +113,7 @@ const fn refused(_full: Full) -> Error {
 /// `Cancelled` if the client has disconnected.
 pub(crate) async fn next_data(body: &mut RequestBody) -> Result<Option<Bytes>, Status> {
     while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|_| Status::cancelled("the request was not sent to its end"))?;
+        let frame = frame.map_err(|_| Status::cancelled("the request is incomplete"))?;
         if let Ok(data) = frame.into_data() {
             return Ok(Some(data));
         }

@@ -40,7 +40,7 @@ fn nested(schema: &Message, json: &[u8], depth: usize, out: &mut Vec<u8>) -> Res
         other => return Err(mistyped(other, "map[string]json.RawMessage")),
     }
     if depth >= MAX_DEPTH {
-        return Err(Mistake(format!("more than {MAX_DEPTH} messages inside each other")));
+        return Err(Mistake(format!("more than {MAX_DEPTH} levels of nested messages")));
     }
     let members: Vec<_> = members(json).collect();
     for field in schema.fields {

@@ -33,7 +33,7 @@ const MAX_MESSAGE: usize = 64 << 10;
 /// The size of the buffer for received bytes.
 const READ_BUFFER: usize = 4 << 10;
 
-/// The protocol of a client that sends its token as the name of a second one, because a browser cannot set headers.
+/// A browser cannot set headers, so it sends two WebSocket subprotocols: this name, and then its token.
 const BEARER: &str = "Bearer";
 
 /// Returns whether the client wants a WebSocket.

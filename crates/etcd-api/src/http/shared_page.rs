@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use tokio::sync::Mutex;
 
-/// After a page was built, the next one waits for this many times the duration. So the pages need a fifth of one core at
-/// most, however many clients request them.
+/// The pause between two builds, as a multiple of the last build time. So builds use at most a fifth of one core,
+/// however many clients request them.
 const PAUSE: u32 = 4;
 
 /// A page that takes long to build and that any client may request. It is built on a thread for blocking work, one at a

@@ -81,7 +81,7 @@ struct Responses {
     room: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     task: JoinHandle<()>,
     ongoing: Ongoing,
-    /// Whether nothing was there at the last poll.
+    /// Whether the last poll found no responses.
     was_idle: bool,
 }
 
@@ -111,8 +111,8 @@ impl Responses {
             }
         }
         if std::mem::take(&mut self.was_idle) {
-            // A write has woken this task, and the one that answers the write. Each connection of this thread first sends
-            // its answers: a thousand events would delay them.
+            // A write has woken both this task and the task that answers the write. Yield, so that the connections of
+            // this thread send their answers first. A thousand events would delay them.
             context.waker().wake_by_ref();
             return Poll::Pending;
         }

@@ -75,7 +75,7 @@ impl Accounts {
         Ok(Touched::user(name))
     }
 
-    /// Sets the hash of a password. A user that was created without a password keeps having none.
+    /// Sets the hash of a password. A user that was created without a password does not get one.
     ///
     /// # Errors
     /// `UserNotFound`.

@@ -119,7 +119,7 @@ impl Accounts {
         self.may_administer(caller).or_else(|error| if own() { Ok(()) } else { Err(error) })
     }
 
-    /// Returns the check for a login as `name`. `cost` is the cost of new hashes; it counts while no user has a password.
+    /// Returns the check for a login as `name`. The bcrypt `cost` is only used if no user has a password.
     ///
     /// # Errors
     /// `NotEnabled`, or `AuthFailed` for a very long unknown name. Other unknown names have a [`LoginCheck`]
@@ -140,8 +140,8 @@ impl Accounts {
         }
     }
 
-    /// Returns the cost of the hash that the next user by name has. Stored hashes keep the cost that they were made with, so
-    /// the cost of new ones would show which users exist.
+    /// Returns the bcrypt cost of the first user after `name` that has a password. Stored hashes keep their original
+    /// cost. If a decoy used the configured cost, the login time could reveal which users exist.
     fn cost_near(&self, name: &str) -> Option<u32> {
         let after = self.users.range::<str, _>((Bound::Excluded(name), Bound::Unbounded));
         let mut users = after.chain(&self.users).map(|(_, account)| account.user());

@@ -191,7 +191,7 @@ async fn a_member_that_ran_before_does_not_start_again() {
     options.token = "etcd-cluster-1".to_owned();
     let error = resolve(&options, &Peers::of(&running(&options, true)), &Names::default()).await.unwrap_err();
     assert_eq!(error.etcd_text(), "member 3a557c8ef1cd433d has already been bootstrapped");
-    // The others wait for it, and nobody has published anything yet.
+    // The others wait for it, and no member has published anything yet.
     resolve(&options, &Peers::of(&running(&options, false)), &Names::default()).await.unwrap();
     // Another token, other ids: this is found later, by the cluster id.
     let other = Options { token: "other".to_owned(), ..options.clone() };

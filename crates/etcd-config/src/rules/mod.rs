@@ -103,7 +103,7 @@ fn bootstrap(config: &Config, late: &LateWords, mistakes: &mut Vec<String>) {
     if config.name.contains([',', '=']) {
         let name = Quoted(&config.name);
         mistakes
-            .push(format!("--name {name} must not contain ',' or '=', which --initial-cluster is split at"));
+            .push(format!("--name {name} must not contain ',' or '=', the separators of --initial-cluster"));
     }
 }
 

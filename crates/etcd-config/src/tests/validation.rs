@@ -138,7 +138,7 @@ fn rules_for_combinations_of_values() {
     check(&["--feature-gates=Foo"], &["missing bool value for Foo"]);
     check(
         &["--name=a=b"],
-        &["--name \"a=b\" must not contain ',' or '=', which --initial-cluster is split at"],
+        &["--name \"a=b\" must not contain ',' or '=', the separators of --initial-cluster"],
     );
     check(
         &["--tls-min-version=TLS1.1"],

@@ -11,7 +11,7 @@ use super::timeouts::Timeouts;
 
 /// The state of a core that has no work.
 ///
-/// Two equal states of one member have the same future: after equal inputs, the outputs are equal, except for the
+/// From equal states of one member, equal inputs produce equal outputs, except for the
 /// numbers of their rounds. A simulation can therefore skip time that repeats itself.
 #[derive(Clone, Debug, PartialEq)]
 pub struct IdleState {
@@ -64,7 +64,7 @@ impl Core {
             persisted: raft.raft_log.persisted,
             applied: raft.raft_log.applied,
             saved_commit: self.saved_commit,
-            // A learner without a leader counts on, but nothing depends on the ticks after the timeout.
+            // A learner without a leader keeps counting ticks, but ticks after the timeout have no effect.
             elapsed: raft.election_elapsed.min(self.timeout),
             timeout: self.timeout,
             timeouts: self.timeouts.clone(),

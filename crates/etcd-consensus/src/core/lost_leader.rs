@@ -51,7 +51,7 @@ impl Core {
     pub(super) fn tick_early_elections(&mut self) {
         let raft = &self.raw.raft;
         let (has_leader, term) = (raft.leader_id != INVALID_ID, raft.term);
-        // The turn makes the pauses different, so that members do not start at the same time again and again.
+        // `turn` gives each member a different pause, so that their elections do not collide repeatedly.
         let voters = raft.prs().conf().voters().ids().len();
         let pause = |turn: usize| (voters * TICKS_PER_TURN + turn).max(1); // a new member may not know any voter
         self.early_elections.take_if(|early| has_leader || early.attempts == MAX_ATTEMPTS);

@@ -26,8 +26,8 @@ pub struct CoreOptions {
     /// Maximum size of the committed entries that are not yet applied, in bytes. Beyond it, this member
     /// accepts no new entries.
     pub max_unapplied_bytes: u64,
-    /// Recognises entries that a member which is added later must not get, because it may run another version. It
-    /// gets a snapshot that covers them.
+    /// Recognises entries that must not be sent to a new member, because it may run another version. The member gets a
+    /// snapshot that covers them.
     pub can_crash_new_member: fn(&Bytes) -> bool,
     /// Seed of the election timeouts. Each member of a cluster needs a different one.
     pub seed: u64,

@@ -48,7 +48,7 @@ impl Core {
         self.raw.advance_apply_to(index);
         self.raw.mut_store().applied = index;
         if self.hidden > self.raw.store().base.index {
-            // It was not applied yet when a member was added.
+            // Retry the compaction: entry `hidden` was not applied yet when the member was added.
             self.compact(self.hidden);
         }
         if let Some(snapshot) = self.installing.take_if(|snapshot| snapshot.index <= index) {

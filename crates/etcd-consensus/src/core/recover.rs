@@ -96,8 +96,8 @@ fn check_contiguous(mark: Position, entries: &[raftpb::Entry]) -> Result<(), Loa
     Ok(())
 }
 
-/// Returns the number of entries before the first one whose term decreases. The snapshot mark before them
-/// replaced the rest.
+/// Counts the entries until the term first decreases. The remaining entries are stale: the snapshot at `mark` has
+/// replaced them.
 fn in_order(mark: Position, entries: &[raftpb::Entry]) -> usize {
     let mut term = mark.term;
     let rises = |entry: &&raftpb::Entry| {

@@ -17,9 +17,9 @@ const MAX_BACK_OFF: u32 = 256;
 /// while the leader waits. So each useless wait doubles the number of quick appends before the next try.
 #[derive(Debug, Default)]
 pub(crate) struct Announcer {
-    /// The number of appends since the last useless wait that followed an extra message within [`WAIT`].
+    /// Counts quick appends since the last useless wait. A quick append follows an extra message within [`WAIT`].
     quick_appends: u32,
-    /// The number of quick appends from which the leader waits; 0 after a useful wait.
+    /// The number of quick appends needed before the leader waits again; 0 after a useful wait.
     back_off: u32,
     /// The time since which a commit index waits for an append.
     waits_since: Option<Instant>,

@@ -14,8 +14,8 @@ const FEW: usize = 4;
 /// With this number of proposals, the cost of a round no longer matters.
 const MAX_WANTED: usize = 128;
 
-/// There are at least as many writers as the largest recent batch had proposals. A batch waits for half of them, so the
-/// cluster can still work for the other half. A few writers only wait in the first ticks after many have left.
+/// Estimates the number of writers from the largest recent batch. A batch waits for half of them, while the cluster
+/// serves the other half. With few writers, batches do not wait, except for some ticks after the load has dropped.
 #[derive(Debug, Default)]
 pub(crate) struct Batcher {
     /// The size of the largest recent batch. It is halved with each tick, and with each very small batch.

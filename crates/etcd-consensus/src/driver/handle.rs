@@ -193,7 +193,7 @@ impl Raft {
         answer.await.ok().flatten()
     }
 
-    /// Lets all ticks of an election timeout but one pass at once, so that a starting member does not wait
+    /// Skips the election timeout except for its last tick, so that a starting member does not wait
     /// for them.
     ///
     /// # Source

@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-/// Number of readers per second from which requests are delayed. With fewer readers, each request is sent at
+/// Requests are only delayed at this number of readers per second, or more. With fewer readers, each request is sent at
 /// once, so that no reader waits longer than necessary.
 const BUSY_READERS_PER_SECOND: f64 = 4_000.0;
 /// Time between two requests when there are many readers. Every request costs all members messages and
-/// wake-ups; with that many readers, one millisecond collects several for the price of one.
+/// wake-ups; with that many readers, one millisecond combines several requests into one.
 const INTERVAL: Duration = Duration::from_millis(1);
 
-/// Number of waiting readers from which requests are delayed. A few fast clients would only wait for themselves.
+/// Requests are only delayed if at least this many readers wait. With a few fast clients, a delay gains nothing.
 const MANY_WAITING: usize = 16;
 
 /// Decides at each tick whether there are many readers, and if so, when the next request may be sent.

@@ -33,8 +33,8 @@ use crate::{Core, Persist};
 
 /// Maximum number of rounds in progress. Beyond it, no more input is accepted.
 const MAX_ROUNDS: usize = 64;
-/// Maximum number of waiting messages and proposals that other threads than `raft` handle. If there are usually more, the
-/// time until the `raft` thread wakes up is useful: more proposals arrive, which then share one round.
+/// Maximum number of waiting messages and proposals for a turn on another thread. Larger turns run on the `raft`
+/// thread. While it wakes up, more proposals arrive, and they all share one round.
 const SHORT: usize = 16;
 /// Maximum number of messages, and of proposals, that are handled in one turn.
 const MAX_TAKEN: usize = 4096;

@@ -196,7 +196,7 @@ fn redirected(from: &Url, response: &Response) -> Result<Url, Failure> {
     let status = response.status();
     let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
     let Some(to) = location.and_then(|location| from.join(location).ok()) else {
-        return Err(bad(format!("it answers {status} without saying where to go")));
+        return Err(bad(format!("it answers {status} without a valid Location header")));
     };
     let is_safe = to.scheme() == "https" || (to.scheme() == "http" && from.scheme() == "http");
     if !is_safe {

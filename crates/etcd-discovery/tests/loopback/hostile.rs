@@ -162,7 +162,7 @@ async fn redirects() {
     }
 
     let keys = Keys::with("1", |_, _| Some(StatusCode::FOUND.into_response()));
-    assert_bad_endpoint(&error_of(&keys).await, "without saying where to go");
+    assert_bad_endpoint(&error_of(&keys).await, "without a valid Location header");
     let keys = Keys::with("1", |_, _| Some(Redirect::temporary("ftp://example.com/").into_response()));
     assert_bad_endpoint(&error_of(&keys).await, "redirects from http to ftp");
 }

@@ -51,7 +51,7 @@ impl Address {
     /// Opens a connection for `protocol`.
     ///
     /// # Errors
-    /// Those of the network and of TLS.
+    /// If the connection or the TLS handshake fails.
     pub(super) async fn dial(&self, tls: &Tls, protocol: &[u8]) -> io::Result<Box<dyn Stream>> {
         let stream: Box<dyn Stream> = if self.is_socket {
             Box::new(UnixStream::connect(&self.place).await?)

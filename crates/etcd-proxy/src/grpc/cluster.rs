@@ -156,7 +156,7 @@ impl Cluster {
     /// Makes a call with one request and one response. Returns the encoded response.
     ///
     /// # Errors
-    /// Those of the transport and of the member.
+    /// The errors of the transport and of the member.
     pub(super) async fn unary(
         &self,
         path: &PathAndQuery,
@@ -172,7 +172,7 @@ impl Cluster {
     /// Makes a call with one request and one response.
     ///
     /// # Errors
-    /// Those of [`Cluster::unary`], or if the response is invalid.
+    /// The errors of [`Cluster::unary`], or if the response is invalid.
     pub(super) async fn call<A: Message + Default>(
         &self,
         path: &'static str,
@@ -185,7 +185,7 @@ impl Cluster {
     /// Makes a call that the proxy needs for itself. It has a time limit.
     ///
     /// # Errors
-    /// Those of [`Cluster::call`], and `DeadlineExceeded`.
+    /// The errors of [`Cluster::call`], and `DeadlineExceeded`.
     pub(super) async fn call_in_time<A: Message + Default>(
         &self,
         path: &'static str,
@@ -199,7 +199,7 @@ impl Cluster {
     /// Makes a call. Returns the messages of the response.
     ///
     /// # Errors
-    /// Those of the transport, and of a member that rejects the call at once.
+    /// The errors of the transport, and of a member that rejects the call at once.
     pub(super) async fn open(
         &self,
         path: &PathAndQuery,

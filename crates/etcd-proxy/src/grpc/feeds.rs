@@ -2,7 +2,7 @@
 //!
 //! A feed is one watch on a member. It sends its events to all of its watchers. A new watcher joins a feed if it has not
 //! passed the watcher's first revision. Otherwise the watcher gets a feed of its own, and joins an older one as soon as it
-//! has read the missed events. A feed ends with its last watcher.
+//! has read the missed events. A feed ends when its last watcher leaves.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};

@@ -198,7 +198,7 @@ impl Flags {
     pub(super) fn member_tls(&self) -> Result<TlsOptions, Failure> {
         let client = pair(&self.cert, &self.key)?;
         if let Some(Pair { cert, .. }) = &client {
-            // The members would take the proxy's name for the user of every client.
+            // The members would use this common name as the user name of every client.
             let first = CertificateDer::pem_file_iter(cert).ok().and_then(|mut found| found.next()?.ok());
             if let Some(name) = first.and_then(|first| common_name(&first)).filter(|name| !name.is_empty()) {
                 let path = cert.display();

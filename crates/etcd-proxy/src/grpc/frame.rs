@@ -119,7 +119,7 @@ where
     /// Returns the next message. There must be one.
     ///
     /// # Errors
-    /// Those of [`Messages::next`], or if the stream has ended.
+    /// The errors of [`Messages::next`], or if the stream has ended.
     pub(super) async fn expect(&mut self) -> Result<Bytes, Status> {
         self.next().await?.ok_or_else(|| match self.error() {
             Some(status) => status,

@@ -72,7 +72,7 @@ pub(super) struct Parts {
     pub(super) renewals: Renewals,
     pub(super) feeds: Feeds,
     pub(super) registration: Registration,
-    /// Cancelled when the proxy stops. Streams without an end of their own end then.
+    /// Cancelled when the proxy stops. This ends the streams that would otherwise run forever.
     pub(super) stopping: CancellationToken,
     metrics: Metrics,
     memory: FairLimit,

@@ -104,7 +104,7 @@ impl Checker {
             for peer_id in corrupt {
                 error!(%peer_id, revision = own.hash_revision, "Detected compaction hash mismatch");
                 if let Err(error) = self.replica.raise_corrupt(peer_id).await {
-                    warn!(%error, "cannot raise the alarm about corrupt data yet");
+                    warn!(%error, "cannot raise the CORRUPT alarm yet");
                     return checked;
                 }
             }

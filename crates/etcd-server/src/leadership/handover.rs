@@ -30,7 +30,7 @@ pub(crate) async fn hand_over(engine: &Engine, local: MemberId) {
     let is_done = leader.wait_for(|leadership| leadership.leader != local.get() && leadership.leader != 0);
     match tokio::time::timeout(LIMIT, is_done).await {
         Ok(Ok(_)) => info!(to = %successor, "leadership transfer finished"),
-        _ => warn!(to = %successor, "leadership transfer failed: it was not taken over in time"),
+        _ => warn!(to = %successor, "leadership transfer failed: timed out"),
     }
 }
 

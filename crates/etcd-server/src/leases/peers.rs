@@ -43,7 +43,7 @@ fn check_final(url: &str, error: &LeaseQuestionError) -> Result<(), Refusal> {
     match error {
         LeaseQuestionError::Refused(LeaseRefusal::NotFound) => Err(Refusal::NotFound),
         _ => {
-            debug!(url, %error, "the leader did not answer a question about a lease");
+            debug!(url, %error, "the leader did not answer a lease request");
             Ok(())
         }
     }

@@ -55,7 +55,7 @@ impl Profile {
     /// Adds a stack with its values. The innermost function comes first. Functions of the profiler, which are at the
     /// beginning, are left out: all up to the last one whose name contains one of the texts in `own`.
     pub(super) fn add(&mut self, stack: &[Line], own: &[&str], values: Vec<i64>, thread: Option<&str>) {
-        /// The profiler does not call itself more often.
+        /// The maximum number of stack frames that belong to the profiler.
         const MAX_OWN: usize = 16;
         let is_own = |line: &Line| own.iter().any(|text| line.function.contains(text));
         let skipped = stack.iter().take(MAX_OWN).rposition(is_own).map_or(0, |last| last + 1);

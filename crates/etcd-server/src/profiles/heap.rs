@@ -63,7 +63,7 @@ impl<A> Recorded<A> {
 #[expect(unsafe_code, reason = "only an allocator sees all allocations")]
 // SAFETY: all memory is that of the inner allocator, with unchanged arguments.
 unsafe impl<A: GlobalAlloc> GlobalAlloc for Recorded<A> {
-    // The program has thousands of calls, and would have as many copies.
+    // Inlining would copy this function to thousands of call sites.
     #[inline(never)]
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller keeps the rules of this function, which are the same.
@@ -81,7 +81,7 @@ unsafe impl<A: GlobalAlloc> GlobalAlloc for Recorded<A> {
 
     #[inline(never)]
     unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
-        // Before the memory can be allocated again.
+        // Record this first. After `dealloc`, another thread may get the same address.
         freed(memory);
         // SAFETY: as above.
         unsafe { self.0.dealloc(memory, layout) };
@@ -162,7 +162,7 @@ fn samples() -> MutexGuard<'static, BTreeMap<usize, Sample>> {
 }
 
 fn filter(memory: *mut u8) -> &'static AtomicU16 {
-    // Allocations are aligned to 16 bytes. Those of one page need different counters, and so do those of one size.
+    // Allocations are aligned to 16 bytes. Mix low and high address bits to spread them over the counters.
     let address = memory.addr() >> 4;
     &FILTER[(address ^ (address >> 20)) % FILTER_SIZE]
 }
@@ -191,7 +191,7 @@ pub(super) fn profile() -> io::Result<Vec<u8>> {
     let found: Vec<Sample> = record(|| samples().values().cloned().collect()).unwrap_or_default();
     let mut stacks: HashMap<Vec<usize>, (f64, usize)> = HashMap::new();
     for Sample { size, stack } in found {
-        // It stands for all bytes since the one before it.
+        // A sample represents all bytes that were allocated since the previous sample.
         let bytes = size.max(INTERVAL);
         let total = stacks.entry(stack).or_default();
         total.0 += bytes as f64 / size.max(1) as f64;

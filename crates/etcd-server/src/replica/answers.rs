@@ -48,7 +48,7 @@ const FEW_BYTES: usize = 64 << 10;
 /// The rows that a transaction reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Rows {
-    /// So few that they can be read at once.
+    /// Few enough rows to read at once.
     Few,
     Many,
     /// So many for its compares alone.

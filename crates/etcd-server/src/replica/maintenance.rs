@@ -89,7 +89,7 @@ impl ServerReplica {
         if !self.is_out_of_space()
             && let Err(error) = self.propose_space_alarm(AlarmAction::Activate).await
         {
-            warn!(%error, "cannot raise the alarm about this member's space yet");
+            warn!(%error, "cannot raise the NOSPACE alarm of this member yet");
         }
         Error::NoSpace
     }

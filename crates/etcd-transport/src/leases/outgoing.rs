@@ -25,7 +25,7 @@ pub(super) fn limit() -> FairLimit {
     FairLimit::new(LIMIT, STALL)
 }
 
-/// A response that counts until it is sent.
+/// A response that counts against the shared limit until it is sent.
 struct Outgoing {
     rest: Bytes,
     share: Arc<Share>,

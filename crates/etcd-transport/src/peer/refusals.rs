@@ -7,8 +7,8 @@ use crate::net::DialError;
 
 /// Counts refused connections since a stream was lost.
 ///
-/// When a process ends, the kernel closes its connections and refuses new ones. A peer whose machine or network has
-/// failed does not refuse, so it looks different. Neither does a peer that has not started yet: there was no stream.
+/// When a process ends, the kernel closes its connections and refuses new ones. A failed machine or network does not
+/// refuse connections. A peer that has not started yet is not counted, because it never had a stream.
 #[derive(Debug, Default)]
 pub(super) struct Refusals {
     had_stream: bool,

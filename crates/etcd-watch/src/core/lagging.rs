@@ -18,7 +18,7 @@ pub(crate) struct Reader {
 }
 
 impl Core {
-    /// Lets the parked watchers of a stream catch up: there is space again.
+    /// Lets the parked watchers of a stream catch up, because its queue has space again.
     pub(crate) fn resume(&mut self, stream: usize) {
         let consumer = &mut self.streams[stream];
         if !consumer.parked.is_empty() && !std::mem::replace(&mut consumer.is_resumed, true) {

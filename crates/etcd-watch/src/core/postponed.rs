@@ -69,7 +69,7 @@ impl Core {
             return;
         }
         self.index.insert(&watcher.spec.range, slot);
-        // It may have been catching up already, and be further.
+        // A watcher that was already catching up may be past the revision of the group.
         let next = watcher.next.max(group.revision);
         if watcher.state == State::Synced && next <= self.revision {
             watcher.next = next;
@@ -85,7 +85,7 @@ impl Core {
         for _ in 0..self.progress_waits.len().min(ANSWERED_AT_ONCE) {
             let Some(stream) = self.progress_waits.pop_front() else { return };
             let wants_progress = |consumer: &mut Consumer| {
-                // If some watchers are catching up, the last one of them requests it.
+                // If some watchers are catching up, progress is sent when the last one is synced.
                 consumer.lagging == 0 && std::mem::take(&mut consumer.wants_progress)
             };
             if self.streams.get_mut(stream).is_some_and(wants_progress) {

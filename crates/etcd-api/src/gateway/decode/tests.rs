@@ -124,7 +124,7 @@ fn errors_have_the_texts_of_etcd() {
 fn depth_is_bounded() {
     let json = "{\"success\":[{\"request_txn\":".repeat(100) + "{}" + &"}]}".repeat(100);
     let found = read::<TxnRequest>("/etcdserverpb.KV/Txn", &json);
-    assert_eq!(found, Err(Mistake("more than 64 messages inside each other".to_owned())));
+    assert_eq!(found, Err(Mistake("more than 64 levels of nested messages".to_owned())));
 }
 
 proptest! {

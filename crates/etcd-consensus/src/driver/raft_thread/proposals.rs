@@ -34,11 +34,11 @@ impl<S: 'static> RaftThread<S> {
             || (in_progress < ROUNDS_AHEAD && self.waiting_proposals() >= MIN_PROPOSALS_AHEAD)
     }
 
-    /// Returns how many proposals must wait in the queue to need a turn. `persisted` is whether the next durable round
+    /// Returns the number of queued proposals that triggers a turn. `persisted` is whether the next durable round
     /// causes a turn anyway.
     pub(super) fn awaited_proposals(&self, persisted: bool) -> usize {
         if !self.accepts_work() || self.core.can_propose().is_err() {
-            // This ends with another report or message.
+            // Only a report or a message can unblock proposals, so new proposals need no turn.
             return usize::MAX;
         }
         if let Some((wanted, _)) = self.batcher.awaits() {

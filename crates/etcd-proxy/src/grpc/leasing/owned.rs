@@ -47,7 +47,7 @@ struct Lease {
 }
 
 enum Entry {
-    /// The response to the attempt has not arrived. Owners until this revision had to give the key up.
+    /// The response to the attempt has not arrived. Ownership that began at or before `revoked` is invalid.
     Attempt {
         revoked: i64,
     },
@@ -218,7 +218,7 @@ impl Owned {
         self.forget_if_changed(key, now)
     }
 
-    /// Records that the owner of a key must have given it up since this revision. The leasing key is already deleted, or the
+    /// Ends the ownership of a key if it began at or before `revision`. The leasing key is already deleted, or the
     /// caller deletes it.
     pub(super) fn revoke(&mut self, key: &Bytes, revision: i64, now: Instant) {
         match self.keys.get_mut(key) {

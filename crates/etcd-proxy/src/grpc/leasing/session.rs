@@ -164,7 +164,7 @@ impl Leasing {
                         return Ok(());
                     }
                     let asked = RequestUnion::ProgressRequest(WatchProgressRequest {});
-                    // If the queue is full, the member is silent, too.
+                    // A full queue means that the member does not respond. The check above detects this.
                     let _sent = requests.try_send(request(asked));
                     continue;
                 }
@@ -217,7 +217,7 @@ impl Leasing {
         let mut owned = self.0.owned.lock();
         if kind == EventType::Delete {
             owned.revoke(&key, pair.mod_revision, Instant::now());
-            // There may be no write that waits for it.
+            // Sending fails if no write waits for a deletion. This is not an error.
             let _heard = self.0.deleted.send(pair.key);
         } else if pair.value == REVOKE && owned.has_lease(pair.lease) {
             owned.revoke(&key, pair.mod_revision, Instant::now());
@@ -243,7 +243,7 @@ impl Leasing {
                 }
                 sleep(PAUSE).await;
             }
-            // While the lease is renewed, others wait for this key.
+            // The key was not deleted. It blocks other proxies as long as the lease is renewed.
             leasing.0.is_stuck.notify_one();
         });
     }

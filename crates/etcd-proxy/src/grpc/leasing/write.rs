@@ -18,8 +18,8 @@ use super::{Leasing, REVOKE};
 use crate::grpc::cache::Span;
 use crate::grpc::call::{Call, has_credentials};
 
-/// The number of ranges of leasing keys that one transaction checks. Each one takes a place of an operation from the client.
-/// If there are more, the transaction checks one range that contains all of them.
+/// The maximum number of leasing key ranges that one transaction checks. Each check leaves the client one operation
+/// less. If there are more ranges, the transaction checks one range that contains them all.
 const MAX_CHECKS: usize = 4;
 
 /// The number of owners that are asked at the same time.
@@ -35,7 +35,7 @@ impl Leasing {
     /// the request to the members without this protocol.
     ///
     /// # Errors
-    /// Those of the members. Without an error, it waits as long as the client does.
+    /// The errors of the members. There is no timeout: the write waits until the client gives up.
     pub(in crate::grpc) async fn write(
         &self,
         call: &Call,

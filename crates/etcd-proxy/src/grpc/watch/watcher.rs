@@ -192,7 +192,7 @@ fn split(events: Vec<Event>) -> Vec<Vec<Event>> {
     parts
 }
 
-/// Subscribes to a range. While no member can be reached, tries again, unless the client wants to know about it.
+/// Subscribes to a range. While no member can be reached, tries again, unless the client requires a leader.
 ///
 /// # Errors
 /// The outer error ends the stream. The inner one is the response for a refused watcher.

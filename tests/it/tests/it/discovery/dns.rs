@@ -152,7 +152,7 @@ fn both_kinds_of_records() {
         .service("etcd-server-ssl", "localhost", 1);
     let server = DnsServer::start(&zone).unwrap();
     let mut started = start(&hosts, 0, &server, &[]);
-    started.wait_for_output("publish one kind only");
+    started.wait_for_output("publish only one kind");
     let expected = format!("0=https://localhost:1,1=http://localhost:1,infra0=http://localhost:{port}");
     started.wait_for_output("resolved the initial cluster");
     let sorted = |text: &str| {
