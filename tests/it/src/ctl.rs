@@ -42,7 +42,7 @@ impl Ctl {
         Some(Self::with_program(foreign("etcdctl")?, endpoints))
     }
 
-    /// The `etcdctl` of this workspace, which knows the v3 API alone.
+    /// The `etcdctl` of this workspace, which supports only the v3 API.
     ///
     /// # Panics
     /// When it is not built.

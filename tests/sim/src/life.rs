@@ -1,4 +1,4 @@
-//! The long life of one cluster: years with troubles, and quiet time between them.
+//! The long life of one cluster: years with incidents (*troubles*), and quiet time between them.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ pub const TICK: Duration = Duration::from_millis(100);
 
 /// Number of times at which clients send requests, for each trouble.
 const REQUESTS: u64 = 5;
-/// Restart time of members that only the end of the trouble starts again.
+/// The restart time of members that stay down until the trouble ends.
 const NEVER: u64 = 1 << 50;
 
 /// The life of a cluster.

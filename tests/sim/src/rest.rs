@@ -9,8 +9,8 @@
 //!
 //! [`Moment`] is this state. It has everything that decides the future: all members with their roles, logs and timers, the
 //! messages on their way, and the random numbers. It does not have the time itself, and nothing else knows the time: due
-//! times are moved with the clock. Three things grow without an effect, and are left out: the numbers of rounds, of packets
-//! and of reads only name things.
+//! times are moved with the clock. The counters of rounds, packets and reads are left out: they grow, but are only used
+//! as ids.
 //!
 //! A state repeats whenever there is no work. That is not only so in a healthy cluster, where the leader checks its quorum
 //! every 10 ticks, but also while members are down or disconnected: a follower without a leader asks for votes again and

@@ -1,6 +1,6 @@
 //! Random numbers from a seed.
 
-/// A small random number generator (`SplitMix64`). A result that is certain takes no random number.
+/// A small random number generator (`SplitMix64`). Its state stays the same if only one result is possible.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Rng(u64);
 

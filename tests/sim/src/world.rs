@@ -223,7 +223,7 @@ impl World {
             && !self.rng.chance(self.missed_ticks)
         {
             live.core.tick();
-            // As the driver does, with limits that these short logs reach.
+            // Trim the log like the driver, but with lower limits, because these logs are short.
             live.core.trim(16, 1 << 10);
             live.barrier.tick();
         }

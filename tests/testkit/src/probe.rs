@@ -65,7 +65,7 @@ pub enum ProbeError {
         /// The status code.
         status: u16,
     },
-    /// The response has not the format of etcd.
+    /// The response does not have the format of etcd.
     #[error("{url}: unexpected response {body:?}")]
     UnexpectedResponse {
         /// The requested URL.

@@ -17,7 +17,7 @@ use crate::target::Target;
 use crate::{compare, round, suite};
 
 const SCRIPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/etcd-server/code-order.ld");
-/// Runs the server beside it, and records all calls.
+/// A script that runs the server in the same directory, and records all calls.
 const RECORDER: &str = r#"#!/bin/sh
 exec valgrind --quiet --tool=callgrind --fair-sched=yes --demangle=no --compress-strings=no \
     --callgrind-out-file="${0%/*}/%p" "${0%/*}/etcd" --election-timeout=3000 "$@"

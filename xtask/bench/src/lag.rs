@@ -1,4 +1,4 @@
-//! Measures how long after its client a follower knows a write.
+//! Measures the time from the response to a write until a follower has the write.
 //!
 //! Each round of one client: a put on the leader, then serializable reads on a follower until one returns the new
 //! value. The measured latency begins with the answer of the put.

@@ -19,7 +19,7 @@ use crate::target::Target;
 const SETTLING: Duration = Duration::from_secs(5);
 /// Time after the load until memory should have been given back.
 const REST: Duration = Duration::from_secs(15);
-/// Time between two looks for the peak.
+/// Time between two memory samples that search for the peak.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The moments in the order of [`measure`].

@@ -37,7 +37,7 @@ pub(crate) enum Command {
     Mixed(Mixed),
     /// Write one key that has many watchers, and measure the events that they receive
     Watch(Watch),
-    /// Measure how long after its client a follower knows a write
+    /// Measure the time from the response to a write until a follower has the write
     Lag(Lag),
     /// Write small values while other clients write large ones
     Beside(Beside),

@@ -160,7 +160,7 @@ impl Putter {
     }
 }
 
-/// Waits for a put that may be sent, or for puts whose events have arrived.
+/// Takes `count` permits: waits until a put may be sent, or until the events of puts have arrived.
 async fn take(permits: &Semaphore, count: u32) -> anyhow::Result<()> {
     let permits = tokio::time::timeout(DELIVERY_TIMEOUT, permits.acquire_many(count)).await;
     permits.with_context(|| format!("the events of a put take longer than {DELIVERY_TIMEOUT:?}"))??.forget();

@@ -43,7 +43,8 @@ fn version_of(server: &Path) -> Command {
     command
 }
 
-/// Downloads the packages with an `apt` that has its own lists, and unpacks them. The directory gets its name at the end.
+/// Downloads the packages with an `apt` that has its own lists, and unpacks them. `directory` only appears when it is
+/// complete.
 fn fetch(directory: &Path) -> anyhow::Result<()> {
     let parent = directory.parent().unwrap_or_else(|| Path::new("."));
     let scratch = tempfile::tempdir_in(parent)?;

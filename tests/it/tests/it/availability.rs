@@ -96,7 +96,7 @@ fn writes_that_are_lost_with_the_leader_have_their_own_error() {
             other => _ = other.unwrap(),
         }
     }
-    // Writes from a longer time before the election may have another error.
+    // Writes that were sent long before the election may have another error.
     let said = "etcdserver: request timed out, possibly due to previous leader failure";
     assert_eq!(lost.last().map(String::as_str), Some(said), "{lost:?}");
 }

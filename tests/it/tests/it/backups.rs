@@ -88,7 +88,7 @@ fn a_cluster_is_restored_from_a_backup_of_one_member() {
     }
     restored.wait_for_leader().unwrap();
     let (revision, _) = restored.equal_hashes(&runtime());
-    assert_eq!(revision, 1003, "two writes, and the raise");
+    assert_eq!(revision, 1003, "two writes, and the revision bump");
     let ctl = Ctl::new(&restored.client_urls()).unwrap();
     assert_eq!(ctl.ok(&["get", "kept"]), "kept\n2\n");
     assert!(ctl.error(&["get", "kept", "--rev=2"]).ends_with("mvcc: required revision has been compacted"));
@@ -120,7 +120,7 @@ fn a_member_of_go_etcd_goes_on_as_one_of_ours() {
     assert_eq!(ctl.json(&["member", "list"])["members"], members);
     assert_eq!(ctl.ok(&["put", "ours", "1"]), "OK\n");
     let before = hash(&ctl);
-    // Stopped in order, so that the database has everything.
+    // Stop gracefully, so that the database has all entries.
     server.signal(Signal::TERM);
     let _ended = server.wait();
 

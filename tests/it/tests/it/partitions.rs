@@ -1,4 +1,4 @@
-//! Members that cannot reach each other, in one direction or in both, and a leader that sleeps.
+//! Members that cannot reach each other, in one direction or in both, and a paused leader.
 
 use etcd_client::{Client, Error};
 use etcd_it::{TestCluster, cluster, runtime, start};
@@ -76,7 +76,7 @@ fn connections_that_work_in_one_direction_do_not_stop_the_cluster() {
     assert_healed(&mut cluster, &runtime, &["without the leader"]);
 }
 
-/// The leader does not know that time has passed when it wakes up, and still takes itself for the leader.
+/// A paused leader counts no time, so it still acts as the leader when it resumes.
 #[test]
 fn a_leader_that_has_slept_returns_no_old_value() {
     const READS: usize = 10;

@@ -1,4 +1,4 @@
-//! The first commands of `README.md`: a newcomer gets a watched cluster with a backup.
+//! The first commands of `README.md`: a newcomer inspects a cluster and saves a backup.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -37,7 +37,7 @@ fn the_first_commands_work() {
     };
     for line in &commands {
         if line.starts_with("etcdctl console") {
-            // It ends with the shell's process.
+            // `exec` replaces the shell, so killing this process stops the console.
             let mut console = shell(&line.replace("etcdctl console", "exec \"$0\" console"));
             let console =
                 console.env("ETCDCTL_ENDPOINTS", &urls[0]).stdin(Stdio::piped()).stdout(Stdio::piped());

@@ -45,7 +45,7 @@ impl CatchUp {
 pub(crate) enum Event {
     /// It is killed with SIGKILL
     Kill,
-    /// It is stopped with SIGTERM, and hands over its leadership before
+    /// It is stopped with SIGTERM, and first transfers its leadership
     Stop,
     /// It gets the request to hand over its leadership, and goes on as a follower
     Move,

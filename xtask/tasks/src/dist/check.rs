@@ -66,7 +66,7 @@ impl Drop for Running {
     }
 }
 
-/// Returns the command that runs a program in `root`. It needs no rights: the user is root only there.
+/// Returns the command that runs a program in `root`. It needs no privileges: the user is root only there.
 fn inside(root: &Path, program: &str) -> Command {
     let mut command = Command::new("unshare");
     command.args(["--user", "--map-root-user", "--root"]).arg(root).arg(format!("/{program}")).env_clear();

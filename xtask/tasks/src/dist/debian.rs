@@ -17,13 +17,13 @@ struct Package {
     about: &'static str,
     /// Fields of the control file.
     fields: &'static [&'static str],
-    /// From the directory of the release, and to the root of the system.
+    /// Pairs of a source (in the release directory) and a destination (below the system's root).
     files: &'static [(&'static str, &'static str)],
     /// Scripts that run when the package is installed or removed.
     scripts: &'static [(&'static str, &'static str)],
 }
 
-/// Creates the user of the service. It is not started: its configuration names the addresses of an example.
+/// Creates the user of the service. The service is not started, because its configuration has example addresses.
 const INSTALL_SERVER: &str = "#!/bin/sh
 set -e
 if [ \"$1\" = configure ]; then

@@ -1,4 +1,4 @@
-//! Lists the dependencies of the programs with their licences and the texts of these, which the licences ask for.
+//! Lists the dependencies of the programs with their full licence texts, as the licences require.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

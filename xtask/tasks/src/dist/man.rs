@@ -23,7 +23,7 @@ pub(super) fn page(page: &Page<'_>, program: &Path) -> anyhow::Result<String> {
         escape(about)
     );
     text += &render(&help, ".SH");
-    // etcdctl leaves the options of all commands out of each help text, and lists them once.
+    // etcdctl lists its global options once, and not in the help of each command.
     if commands(&help).contains(&"options") {
         text += ".SH OPTIONS OF ALL COMMANDS\n";
         text += &render(&output(program, &["options"])?, ".SS");

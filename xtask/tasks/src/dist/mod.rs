@@ -24,10 +24,10 @@ struct Program {
     about: &'static str,
 }
 
-/// The programs, by the packages that have them.
+/// The programs, each with the name of its cargo package.
 const PROGRAMS: [(&str, Program); 4] = [
     ("etcd-server", Program { name: "etcd", about: "a member of a distributed key-value store" }),
-    ("etcdctl", Program { name: "etcdctl", about: "asks and manages an etcd cluster" }),
+    ("etcdctl", Program { name: "etcdctl", about: "queries and manages an etcd cluster" }),
     ("etcdutl", Program { name: "etcdutl", about: "works on the files of etcd while no server uses them" }),
     (
         "etcd-discovery-service",

@@ -39,7 +39,7 @@ fn invalid_flags() {
     lone.start();
 }
 
-/// `etcd config check` gives the answers of a start, without one.
+/// `etcd config check` reports the same errors as a start, but starts no member.
 #[test]
 fn a_check_refuses_what_a_start_refuses() {
     if is_go_3_4() {
@@ -53,7 +53,7 @@ fn a_check_refuses_what_a_start_refuses() {
         let command = ["config", "check"].map(str::to_owned).into_iter();
         Server::start(&lone.scratch, command.chain(lone.arguments()).chain(words)).wait()
     };
-    // Only a start asks other members.
+    // `config check` does not contact other members.
     for case in CASES.iter().filter(|case| case.id != "joining a cluster that does not respond") {
         assert_refused(case.id, &check(case.extra), case.code, case.message);
     }

@@ -36,8 +36,8 @@ fn requests_that_are_too_large() {
         let put =
             |size| PutRequest { key: "k".into(), value: vec![b'x'; size].into(), ..PutRequest::default() };
         client.put(put(1_500_000)).await.unwrap();
-        // If a put is larger than --max-request-bytes (1.5 MiB), the proposal is refused; 512 KiB above that,
-        // the message.
+        // If a put is larger than --max-request-bytes (1.5 MiB), the proposal is refused. If it exceeds the limit by
+        // 512 KiB, the gRPC message is refused.
         let status = client.put(put(1_600_000)).await.unwrap_err();
         assert_eq!(
             (status.code(), status.message()),

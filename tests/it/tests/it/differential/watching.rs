@@ -182,7 +182,7 @@ impl Watching {
         }
         if create.start_revision > 0 && create.start_revision < self.compacted {
             let canceled = [self.next(0, slot).await?, self.next(1, slot).await?];
-            same("the end of a watcher of what is compacted", &canceled)?;
+            same("the end of a watcher at a compacted revision", &canceled)?;
             if !canceled[0].canceled || canceled[0].compact_revision != self.compacted {
                 return Err(format!("compacted to {}, and: {canceled:?}", self.compacted));
             }
@@ -226,7 +226,7 @@ impl Watching {
                 said.push(self.next(side, slot).await?);
             }
             // The texts are different, but the state must be the same.
-            let last = said.last_mut().expect("the loop ends with one");
+            let last = said.last_mut().expect("the loop ends after a response");
             let canceled = last.canceled;
             *last = WatchResponse { created: true, canceled, ..WatchResponse::default() };
             self.companions[slot] = last.clone();

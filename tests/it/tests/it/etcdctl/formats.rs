@@ -5,7 +5,7 @@ use super::script::How::{self, AnyOrder, Same, Shape};
 /// The formats of `--write-out`.
 pub(super) const FORMATS: [&str; 5] = ["simple", "fields", "json", "protobuf", "table"];
 
-/// Commands with the same text in all formats, which leave a lease for some seconds.
+/// Commands that print the same text in all formats, and leave a lease behind for some seconds.
 pub(super) const WITHOUT_FORMATS: &[&str] = &["lock"];
 
 /// The lines run after `script::LINES`, once with each format. `{turn}` is the number of the format.

@@ -45,7 +45,7 @@ impl Replacements {
             .replace("{scratch}", &side.lone.scratch.path().display().to_string())
             .replace("{url}", &side.lone.spec.client_url())
             .replace("{peer}", &side.lone.spec.peer_url());
-        // Without a lease or learner, the command shows it.
+        // If the lease or learner is missing, the output of the command shows that.
         if line.contains("{lease}") {
             let leases = side.ctl.json(&["lease", "list"]);
             line = line.replace("{lease}", &hexadecimal(&leases["leases"][0]["id"]));

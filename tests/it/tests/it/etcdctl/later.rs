@@ -15,7 +15,7 @@ const LATER: [(&str, &str, &str); 11] = [
     ("member list", "=table", "since 3.5 lines are drawn"),
     ("snapshot save", "", "since 3.5 the server's version; later what the argument is"),
     ("txn", "=json", "since 3.5 parts have the names of the .proto file"),
-    // The line is wrong: 3.4 explains the command on standard output, and repeats the mistake.
+    // For an invalid command line, 3.4 prints the help on standard output, and repeats the error.
     ("member list", "--wrong", "no help"),
     // 3.5 prints the response in Go's syntax.
     ("lease revoke", "=protobuf", "that there is no such format"),

@@ -62,8 +62,8 @@ fn commands_have_the_output_of_etcd_3_5_in_all_formats() {
     compare(Version::Newer, lines.chain(formats::lines()));
 }
 
-/// Plays the lines on all sides, and compares the answers: those of both servers to Go's `etcdctl`, and those of both
-/// programs with each server.
+/// Runs the lines on all sides. Compares the two servers, using Go's `etcdctl`. Also compares the two `etcdctl`
+/// programs on each server.
 fn compare(version: Version, lines: impl Iterator<Item = (How, String)>) {
     let Some(sides) = version.start() else { return };
     let lines: Vec<(How, String)> = lines.collect();

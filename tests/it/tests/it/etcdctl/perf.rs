@@ -16,7 +16,7 @@ const KEYS: &str = "/etcdctl-check-perf/";
 #[test]
 fn checks_end_and_delete_their_keys() {
     let go = peer_etcd().map(|etcd| etcd.with_file_name("etcdctl"));
-    // Both programs run at the same time, because they wait most of it.
+    // Both programs run at the same time, because they mostly wait.
     std::thread::scope(|scope| {
         for program in go.into_iter().chain([etcdctl()]) {
             scope.spawn(move || check_with(program));
@@ -53,7 +53,7 @@ fn check_performance(ctl: &Ctl) {
     // The progress bar comes first. It is redrawn on one line.
     let lines: Vec<&str> = printed.split(['\n', '\r']).map(str::trim_end).collect();
     let verdict = |what: &str| {
-        // Not all verdicts begin with a word.
+        // Not all verdicts begin with `PASS: ` or `FAIL: `.
         let of = |line: &&&str| {
             let line = line.strip_prefix("PASS: ").or_else(|| line.strip_prefix("FAIL: ")).unwrap_or(line);
             line.starts_with(what)

@@ -100,7 +100,7 @@ fn a_member_stops_if_its_disk_is_full_and_starts_again() {
     let mut members = start(cluster(1));
     let spec = members.member(0).spec().clone();
     write(&spec, "before", "kept");
-    // A write of the member itself can end it before it responds.
+    // This request may fail: an internal write can reach the failpoint before the member responds.
     let set = members.member(0).failpoints().set("walBeforeSync", r#"return("no space left")"#);
     let put = etcd_it::runtime()
         .block_on(async { Client::connect([spec.client_url()], None).await?.put("k", "v", None).await });

@@ -62,7 +62,7 @@ impl Writers {
     }
 
     /// Stops the clients. Returns all acknowledged keys with their values, and prints the longest time
-    /// without a successful put. It is no check: a busy machine makes any pause longer.
+    /// without a successful put. This time is not checked: a busy machine makes any pause longer.
     pub(crate) fn stop(self, runtime: &Runtime) -> BTreeMap<String, String> {
         self.shared.lock().unwrap().is_over = true;
         for task in self.tasks {

@@ -14,7 +14,7 @@ fn get(lone: &Lone, path: &str) -> (u16, Vec<u8>) {
     (answer.status().as_u16(), answer.body_mut().read_to_vec().unwrap())
 }
 
-/// Returns the content of a profile. Its texts can be read.
+/// Decompresses a profile, so that tests can search for its strings.
 fn texts(profile: &[u8]) -> String {
     let mut message = Vec::new();
     flate2::read::GzDecoder::new(profile).read_to_end(&mut message).unwrap();

@@ -11,7 +11,7 @@ use crate::lone::Lone;
 
 const READY: &str = "ready to serve client requests";
 
-/// The limits of the user decide which of both happens.
+/// The result depends on the resource limits of the user.
 #[test]
 fn a_member_locks_its_memory_or_names_the_limit() {
     if is_go_3_4() {

@@ -1,4 +1,4 @@
-//! `--experimental-leasing-prefix`: two proxies own keys, while clients write through both of them and beside them.
+//! `--experimental-leasing-prefix`: two proxies own keys, while clients write through them and to members.
 
 use std::path::Path;
 use std::sync::Arc;

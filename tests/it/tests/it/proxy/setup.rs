@@ -61,7 +61,7 @@ fn both_sides_can_use_tls() {
         let trust = flag("cacert", &files.client_ca);
         assert_eq!(ctl.ok(&[&trust, "put", "key", "1"]), "OK\n");
     }
-    // The members would take this name for the user of every client.
+    // The members would use this name as the user of every client.
     flags.extend([flag("cert", &files.user.cert), flag("key", &files.user.key)]);
     let ended =
         Server::start(&Scratch::new(), ["grpc-proxy", "start"].map(str::to_owned).into_iter().chain(flags))

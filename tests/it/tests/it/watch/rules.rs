@@ -257,7 +257,7 @@ fn progress_is_sent_on_request_and_periodically() {
     runtime().block_on(async {
         for url in cluster.client_urls() {
             let mut client = connect(&url).await;
-            // This member may be behind the one before, and would send its events to the new watcher.
+            // This member may be behind. Read first, so that the new watcher gets no old events.
             client.get("k", None).await.unwrap();
             let mut stream = Stream::open(&url).await;
             stream.created(key("k")).await;

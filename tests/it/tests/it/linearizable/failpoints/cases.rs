@@ -2,7 +2,7 @@
 
 use super::requests::Request;
 
-/// A failpoint, and what a test must do to have it reached.
+/// A failpoint, and what a test must do so that a member reaches it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Case {
     pub(super) place: &'static str,

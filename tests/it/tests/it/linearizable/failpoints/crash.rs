@@ -1,4 +1,4 @@
-//! Has a member end at a failpoint.
+//! Crashes a member at a failpoint.
 
 use std::time::Instant;
 
@@ -17,7 +17,7 @@ const PANIC: Option<i32> = Some(2);
 /// The number of responses to clients while a member is down, after which it usually needs a snapshot.
 const MISSED: usize = 60;
 
-/// Has a member end at a failpoint, and returns its index.
+/// Crashes a member at a failpoint, and returns its index.
 pub(super) fn crash(load: &mut Load, case: &Case) -> usize {
     let begun = Instant::now();
     let mut victim = choose(load, case.role);

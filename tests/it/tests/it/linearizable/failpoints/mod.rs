@@ -72,7 +72,7 @@ fn two_members_that_end_at_the_same_time_lose_nothing() {
         std::env::var("ETCD_IT_RUNS").map_or(1, |runs| runs.parse().expect("ETCD_IT_RUNS is a number"));
     let mut load = Load::start(members);
     let all = [LOG, DATABASE, HISTORY, REQUESTS].concat();
-    // While one member is down, a second one cannot miss anything that the others write.
+    // With two members down, nothing is written. So the second member never needs a snapshot.
     let second: Vec<_> = all.iter().filter(|case| case.cause != Cause::Snapshot).collect();
     for _ in 0..PAIRS * runs {
         let first = all.choose(&mut load.random).unwrap();

@@ -44,7 +44,7 @@ pub(super) fn connect(url: &str) -> Channel {
 /// Sends a request to the member `at`, or to another one, so that `at` reaches the failpoint.
 ///
 /// # Errors
-/// Usually, because `at` ends.
+/// If the request fails. This is normal, because `at` exits at the failpoint.
 pub(super) async fn send(request: Request, at: &str, elsewhere: &str, revision: i64) -> Result<(), Status> {
     match request {
         Request::UpdateMember => update_member(connect(elsewhere)).await,

@@ -11,7 +11,7 @@ use super::members;
 use crate::linearizable::load::Load;
 use crate::load::put_many;
 
-/// More than what waits in a stream (8 MB), in the batch that it is sending (as much again), and in its connection.
+/// More than the buffers of a stream can hold: its queue (8 MB), its current batch (8 MB), and its connection.
 const VALUES: usize = 32;
 const BYTES: usize = 1 << 20;
 
