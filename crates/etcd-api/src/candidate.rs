@@ -122,7 +122,7 @@ impl Candidate {
         // here.
         loop {
             let stream = self.call.replica.watch()?;
-            let revision = self.call.replica.standing().revision;
+            let revision = self.call.replica.member_view().revision;
             let own = watch(&stream, deletion(self.key.clone(), revision + 1))?;
             let _there = self.check_key(true).await?;
             loop {

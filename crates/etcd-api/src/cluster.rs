@@ -75,12 +75,12 @@ fn parse(urls: &[String]) -> Result<Urls, Error> {
 
 /// Returns the header for the responses of this service. It has no revision.
 fn header(call: &Call) -> Option<ResponseHeader> {
-    let standing = call.replica.standing();
+    let member_view = call.replica.member_view();
     Some(ResponseHeader {
-        cluster_id: standing.cluster_id.get(),
-        member_id: standing.member_id.get(),
+        cluster_id: member_view.cluster_id.get(),
+        member_id: member_view.member_id.get(),
         revision: 0,
-        raft_term: standing.term,
+        raft_term: member_view.term,
     })
 }
 

@@ -60,8 +60,8 @@ pub use auth::{Access, AccountChange, Caller, CommonName, Credentials};
 pub use delays::{Delay, Delays};
 pub use error::Error;
 pub use replica::{
-    Accounts, Answer, IsWanted, KeyspaceHash, Late, Maintenance, MembersError, Membership, RangeCursor,
-    RangePosition, RangeTail, Replica, ReplicaStatus, SnapshotSource, Standing, Turn,
+    Accounts, Answer, Deferred, IsWanted, KeyspaceHash, Maintenance, MemberView, MembersError, Membership,
+    RangeCursor, RangePosition, RangeTail, Replica, ReplicaStatus, SnapshotSource, Turn,
 };
 pub use trace::{Span, Tracer};
 pub use watch::WatchStream;

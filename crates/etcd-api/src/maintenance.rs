@@ -22,9 +22,9 @@ impl Unary for StatusRequest {
 
     async fn run(self, call: &Call) -> Result<StatusResponse, Error> {
         let status = call.replica.status();
-        let standing = call.replica.standing();
+        let member_view = call.replica.member_view();
         let mut errors = status.errors;
-        if standing.leader == 0 {
+        if member_view.leader == 0 {
             errors.insert(0, Error::NoLeader.to_string());
         }
         errors.extend(call.replica.alarms().iter().map(alarm_text));
@@ -34,13 +34,13 @@ impl Unary for StatusRequest {
             header,
             version: status.version,
             db_size: status.db_size,
-            leader: standing.leader,
+            leader: member_view.leader,
             raft_index: status.index,
-            raft_term: standing.term,
+            raft_term: member_view.term,
             raft_applied_index: status.applied_index,
             errors,
             db_size_in_use: status.db_in_use,
-            is_learner: standing.is_learner,
+            is_learner: member_view.is_learner,
             storage_version: status.storage_version.unwrap_or_default(),
             db_size_quota: status.quota,
             downgrade_info: Some(DowngradeInfo {
@@ -107,8 +107,8 @@ impl Unary for MoveLeaderRequest {
 
     /// As in etcd, the response has no header.
     async fn run(self, call: &Call) -> Result<MoveLeaderResponse, Error> {
-        let standing = call.replica.standing();
-        if standing.leader != standing.member_id.get() {
+        let member_view = call.replica.member_view();
+        if member_view.leader != member_view.member_id.get() {
             return Err(Error::NotLeader);
         }
         call.replica.move_leader(MemberId::new(self.target_id)).await?;

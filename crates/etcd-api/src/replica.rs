@@ -20,7 +20,7 @@ use crate::{Caller, Error};
 
 pub use accounts::Accounts;
 pub(crate) use answer::complete;
-pub use answer::{Answer, IsWanted, Late};
+pub use answer::{Answer, Deferred, IsWanted};
 pub use maintenance::{Maintenance, SnapshotSource};
 pub use members::{MembersError, Membership};
 pub use range::{RangeCursor, RangePosition, RangeTail};
@@ -121,7 +121,7 @@ pub trait Replica: Accounts + Maintenance + Membership {
 
     /// Returns the ids of this member and its view of the cluster. This is called twice per request, so it must not
     /// lock.
-    fn standing(&self) -> Standing;
+    fn member_view(&self) -> MemberView;
 
     /// Returns the data for `Maintenance.Status` and `/version`.
     fn status(&self) -> ReplicaStatus;
@@ -142,7 +142,7 @@ pub trait Replica: Accounts + Maintenance + Membership {
 
 /// The ids of a member, and its current view of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Standing {
+pub struct MemberView {
     /// The id of the cluster.
     pub cluster_id: ClusterId,
     /// The id of the member.
@@ -157,7 +157,7 @@ pub struct Standing {
     pub is_learner: bool,
 }
 
-/// The status of a member, in addition to its [`Standing`].
+/// The status of a member, in addition to its [`MemberView`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ReplicaStatus {
     /// The version of etcd whose API the server implements, such as `3.7.0`.

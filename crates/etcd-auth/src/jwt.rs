@@ -32,13 +32,13 @@ pub struct Jwt {
 
 /// The content of a verified token.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Proven {
+pub struct VerifiedToken {
     identity: Identity,
     /// Time in seconds since 1970.
     expires: Option<f64>,
 }
 
-impl Proven {
+impl VerifiedToken {
     /// Returns the user of the token if the token has not expired at `now`.
     pub fn at(&self, now: Duration) -> Option<&Identity> {
         let is_valid = self.expires.is_none_or(|expires| now.as_secs_f64() < expires);
@@ -99,7 +99,7 @@ impl Jwt {
     /// key, or is not valid at `now`.
     ///
     /// With asymmetric algorithms this takes some ten microseconds, so callers may cache the result.
-    pub fn verify(&self, token: &str, now: Duration) -> Option<Proven> {
+    pub fn verify(&self, token: &str, now: Duration) -> Option<VerifiedToken> {
         if token.len() > MAX_BYTES {
             return None;
         }
@@ -123,8 +123,8 @@ impl Jwt {
         }
         let user = claims.get("username")?.as_str()?;
         let revision = to_integer(claims.get("revision")?)?;
-        let proven = Proven { identity: Identity::new(user, revision), expires };
-        proven.at(now).is_some().then_some(proven)
+        let verified = VerifiedToken { identity: Identity::new(user, revision), expires };
+        verified.at(now).is_some().then_some(verified)
     }
 }
 

@@ -90,7 +90,7 @@ pub use core::idle::IdleState;
 pub use core::options::CoreOptions;
 pub use core::output::{Leadership, Output, Persist, ReadState, Role};
 pub use core::recover::{LoadError, RecoveredLog};
-pub use core::status::{Awaits, CoreStatus};
+pub use core::status::{AwaitedReports, CoreStatus};
 pub use core::storage::Position;
 pub use core::validate::StepError;
 pub use core::{ConfChangeError, Core, ProposeError, ReadIndexError, TransferError};

@@ -65,7 +65,7 @@ pub use priority::lower_priority;
 pub use serve::serve;
 pub use service::{Routes, Service};
 pub use streams::reset_with;
-pub use unread::{DoesNotRead, has_room, room};
+pub use unread::{SlowClient, has_room, room};
 pub use upgrade::{Upgrade, Upgrades};
 pub use wake_ups::in_batch;
 pub use workers::{StartError, Workers};

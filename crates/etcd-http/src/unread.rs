@@ -139,7 +139,7 @@ pub(crate) fn swap(unread: &mut Option<Arc<Unread>>) {
 /// The client has not read other responses on the same connection in time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the client does not read its responses")]
-pub struct DoesNotRead;
+pub struct SlowClient;
 
 /// Returns whether [`room`] would return at once.
 pub fn has_room() -> bool {
@@ -151,11 +151,9 @@ pub fn has_room() -> bool {
 ///
 /// # Errors
 /// If the client has not read enough after ten seconds.
-pub async fn room() -> Result<(), DoesNotRead> {
+pub async fn room() -> Result<(), SlowClient> {
     let behind = CURRENT.with_borrow(|current| current.as_ref().filter(|unread| !unread.is_free()).cloned());
     let Some(unread) = behind else { return Ok(()) };
     // Boxed because it is rare, so that the future of a request stays small.
-    Box::pin(tokio::time::timeout(PATIENCE, async move { unread.room().await }))
-        .await
-        .map_err(|_| DoesNotRead)
+    Box::pin(tokio::time::timeout(PATIENCE, async move { unread.room().await })).await.map_err(|_| SlowClient)
 }

@@ -94,7 +94,7 @@ impl Store {
     /// # Errors
     /// [`RangeError::OverBudget`] and [`RangeError::Abandoned`], or an error if the storage could not be
     /// read.
-    pub fn try_txn(
+    pub fn check_txn_budget(
         &self,
         request: &TxnRequest,
         compares: &mut Budget<'_>,

@@ -17,7 +17,9 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use etcd_api::{Answer, Caller, Delays, Error, KeyspaceHash, RangeCursor, Replica, ReplicaStatus, Standing};
+use etcd_api::{
+    Answer, Caller, Delays, Error, KeyspaceHash, MemberView, RangeCursor, Replica, ReplicaStatus,
+};
 use etcd_apply::{
     AlarmState, ClusterState, DowngradeState, Request, Response, has_ranges, leaves_out_ranges,
 };
@@ -92,7 +94,7 @@ pub(crate) struct Inner {
     /// Set when this member has raised its `NOSPACE` alarm. The periodic task in `space` resets it.
     pub(crate) has_raised_alarm: AtomicBool,
     /// Each large response that is waiting or being read holds a reference.
-    pub(crate) late: Arc<()>,
+    pub(crate) deferred: Arc<()>,
     /// The sizes of values that are stored again.
     pub(crate) rewrites: Rewrites,
     pub(crate) options: ReplicaOptions,
@@ -137,7 +139,7 @@ impl ServerReplica {
             hash_times: HashTimes::default(),
             promotions: Promotions::default(),
             has_raised_alarm,
-            late: Arc::default(),
+            deferred: Arc::default(),
             rewrites: Rewrites::default(),
             options,
         };
@@ -386,9 +388,9 @@ impl Replica for ServerReplica {
         self.0.cluster.members()
     }
 
-    fn standing(&self) -> Standing {
+    fn member_view(&self) -> MemberView {
         let status = self.0.raft.status();
-        Standing {
+        MemberView {
             cluster_id: self.0.cluster_id,
             member_id: self.0.member_id,
             leader: status.leader,

@@ -14,7 +14,7 @@ pub const HASH_KV_PATH: &str = "/members/hashkv";
 
 /// The request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HashKvQuestion {
+pub struct PeerHashKvRequest {
     /// The newest revision to hash. 0 means all revisions.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub revision: i64,
@@ -82,7 +82,7 @@ impl PeerClient {
     ) -> Result<HashKvAnswer, HashKvError> {
         let answer = |reason: String| FetchError::Answer { url: url.to_owned(), reason };
         let question =
-            serde_json::to_vec(&HashKvQuestion { revision }).map_err(|error| answer(error.to_string()))?;
+            serde_json::to_vec(&PeerHashKvRequest { revision }).map_err(|error| answer(error.to_string()))?;
         match self.ask(url, HASH_KV_PATH, question.into(), patience).await {
             Ok((_, body)) => Ok(serde_json::from_slice(&body).map_err(|error| answer(error.to_string()))?),
             Err(FetchError::Answer { reason, .. }) if reason.contains("has been compacted") => {

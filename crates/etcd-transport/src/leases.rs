@@ -14,7 +14,7 @@ mod serve;
 use async_trait::async_trait;
 use etcd_proto::etcdserverpb::LeaseTimeToLiveResponse;
 
-pub use client::{LeaseClient, LeaseQuestionError};
+pub use client::{LeaseClient, LeaseRequestError};
 pub use serve::lease_routes;
 
 const RENEW: &str = "/leases";

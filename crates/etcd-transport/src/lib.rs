@@ -76,14 +76,14 @@ mod version;
 
 pub use client::{FetchError, PeerClient, Versions};
 pub use codec::{DecodeError, Decoder, Encoder, StreamKind};
-pub use hash_kv::{HASH_KV_PATH, HashKvAnswer, HashKvError, HashKvHeader, HashKvQuestion};
+pub use hash_kv::{HASH_KV_PATH, HashKvAnswer, HashKvError, HashKvHeader, PeerHashKvRequest};
 pub use identity::Identity;
-pub use leases::{LeaseClient, LeaseNode, LeaseQuestionError, LeaseRefusal, lease_routes};
+pub use leases::{LeaseClient, LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes};
 pub use node::{Node, ReceiveError, SnapshotFormat, SnapshotSource};
 pub use options::Options;
 pub use peer::{PeerFailure, PeerStatus};
 pub use port::port_options;
 pub use promote::{PROMOTE_PATH, PromoteError};
-pub use traffic::{Appends, Sending};
+pub use traffic::{Appends, SendStats};
 pub use transport::Transport;
 pub use url::UrlError;

@@ -19,7 +19,7 @@ const FRESH: Duration = Duration::from_secs(1);
 /// etcd `etcdserver/api/v2stats/leader.go` (3.4), `FollowerStats`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 #[non_exhaustive]
-pub struct Sending {
+pub struct SendStats {
     /// The number of sent messages.
     pub success: u64,
     /// The number of messages that could not be sent.
@@ -84,13 +84,13 @@ impl SendingLog {
         self.0.lock().fail += 1;
     }
 
-    pub(crate) fn read(&self) -> Sending {
+    pub(crate) fn read(&self) -> SendStats {
         let totals = *self.0.lock();
         let count = as_f64(totals.success.max(1));
         let average = totals.sum / count;
         // Rounding can make the result negative.
         let variance = (totals.sum_of_squares / count - average * average).max(0.0);
-        Sending {
+        SendStats {
             success: totals.success,
             fail: totals.fail,
             current: totals.current,

@@ -15,7 +15,7 @@ use crate::metrics::Metrics;
 use crate::node::SnapshotSource;
 use crate::peer::{Peer, PeerStatus, Role};
 use crate::shared::Shared;
-use crate::traffic::{Appends, Sending};
+use crate::traffic::{Appends, SendStats};
 use crate::url::{PeerUrl, UrlError};
 use crate::{Identity, Node, Options};
 
@@ -149,7 +149,7 @@ impl Transport {
     }
 
     /// Returns the sending statistics of all peers, ordered by id.
-    pub fn sending(&self) -> Vec<(MemberId, Sending)> {
+    pub fn sending(&self) -> Vec<(MemberId, SendStats)> {
         let peers = self.inner.peers();
         let mut sending: Vec<_> =
             peers.members.iter().map(|(id, peer)| (MemberId::new(*id), peer.sending())).collect();

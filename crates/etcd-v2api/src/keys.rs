@@ -31,7 +31,7 @@ pub(super) async fn answer(State(shared): State<Arc<Shared>>, request: Request) 
         Ok(request) => respond(&shared, method, request).await,
         Err(error) => refuse(&error),
     };
-    insert(&mut response, "x-etcd-cluster-id", &shared.replica.standing().cluster_id.to_string());
+    insert(&mut response, "x-etcd-cluster-id", &shared.replica.member_view().cluster_id.to_string());
     response
 }
 
@@ -143,7 +143,7 @@ pub(super) fn refuse(error: &Error) -> Response {
 
 fn with_raft(shared: &Shared, mut response: Response) -> Response {
     insert(&mut response, "x-raft-index", &shared.replica.status().index.to_string());
-    insert(&mut response, "x-raft-term", &shared.replica.standing().term.to_string());
+    insert(&mut response, "x-raft-term", &shared.replica.member_view().term.to_string());
     response
 }
 

@@ -58,7 +58,7 @@ pub(super) async fn answer(
     } else {
         membership::change(&shared, &method, below.trim_start_matches('/'), &headers, body).await
     };
-    insert(&mut response, "x-etcd-cluster-id", &shared.replica.standing().cluster_id.to_string());
+    insert(&mut response, "x-etcd-cluster-id", &shared.replica.member_view().cluster_id.to_string());
     response
 }
 
@@ -67,7 +67,7 @@ fn show(shared: &Shared, which: &str) -> Response {
     match which {
         "" => json_response(&Collection { members: members.iter().map(MemberJson::of).collect() }),
         "leader" => {
-            let leader = shared.replica.standing().leader;
+            let leader = shared.replica.member_view().leader;
             match members.iter().find(|member| member.id.get() == leader) {
                 Some(member) => json_response(&MemberJson::of(member)),
                 None => message(StatusCode::SERVICE_UNAVAILABLE, "During election"),

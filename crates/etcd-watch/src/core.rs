@@ -152,7 +152,7 @@ impl Core {
 
     /// Removes the watchers of a stream for which `refusal` returns a reason. Drops their queued events, and queues the
     /// reasons.
-    pub(crate) fn review(
+    pub(crate) fn cancel_unauthorized(
         &mut self,
         stream: usize,
         refusal: impl Fn(&[u8], &[u8]) -> Option<Cow<'static, str>>,

@@ -34,7 +34,7 @@ pub enum Response {
         revision: i64,
     },
     /// A watcher has ended, because it has no permission for its keys any more: see
-    /// [`Stream::review`](crate::Stream::review).
+    /// [`Stream::cancel_unauthorized`](crate::Stream::cancel_unauthorized).
     Revoked {
         /// The watcher.
         id: i64,

@@ -73,9 +73,12 @@ impl Stream {
     /// drop the events that it has already taken.
     ///
     /// `refusal` must be fast, because commits wait for it.
-    pub fn review(&self, refusal: impl Fn(&[u8], &[u8]) -> Option<Cow<'static, str>>) -> HashSet<i64> {
+    pub fn cancel_unauthorized(
+        &self,
+        refusal: impl Fn(&[u8], &[u8]) -> Option<Cow<'static, str>>,
+    ) -> HashSet<i64> {
         let revision = self.revision();
-        let removed = self.hub.locked(|core| core.review(self.number, refusal, revision));
+        let removed = self.hub.locked(|core| core.cancel_unauthorized(self.number, refusal, revision));
         self.hub.forget(removed.len());
         removed
     }

@@ -2,8 +2,8 @@
 
 use async_trait::async_trait;
 use etcd_api::{
-    Access, Accounts, Answer, Caller, Error, KeyspaceHash, Maintenance, MembersError, Membership, Replica,
-    ReplicaStatus, Standing,
+    Access, Accounts, Answer, Caller, Error, KeyspaceHash, Maintenance, MemberView, MembersError, Membership,
+    Replica, ReplicaStatus,
 };
 use etcd_membership::{Change, ClusterId, Member, MemberId};
 use etcd_proto::EncodedRange;
@@ -100,8 +100,8 @@ impl Replica for Fixed {
         Vec::new()
     }
 
-    fn standing(&self) -> Standing {
-        Standing {
+    fn member_view(&self) -> MemberView {
+        MemberView {
             cluster_id: ClusterId::new(1),
             member_id: MemberId::new(2),
             leader: 2,

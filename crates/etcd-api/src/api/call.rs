@@ -12,7 +12,7 @@ use crate::grpc::{Rpc, leader_is_lost, requires_leader};
 use crate::replica::Turn;
 use crate::serve::Remote;
 use crate::slots::{Owner, Slot};
-use crate::{Answer, Caller, Credentials, Error, Late, Replica};
+use crate::{Answer, Caller, Credentials, Deferred, Error, Replica};
 
 /// A gRPC call from a connection, the JSON gateway or this process. Cloning it is cheap.
 #[derive(Clone)]
@@ -90,25 +90,25 @@ impl Call {
         match answer.await? {
             Answer::Ready(answer) => Ok(answer),
             // Boxed, because it is rare.
-            Answer::Late(late) => Box::pin(self.create(late)).await,
+            Answer::Deferred(deferred) => Box::pin(self.create(deferred)).await,
         }
     }
 
-    async fn create<T: Send + 'static>(&self, late: Late<T>) -> Result<T, Error> {
-        let (turn, slot) = match self.room_for_late(late.needs_turn()).await {
-            Err(error) if late.has_changed() => return Err(error.after_a_change()),
+    async fn create<T: Send + 'static>(&self, deferred: Deferred<T>) -> Result<T, Error> {
+        let (turn, slot) = match self.room_for_deferred(deferred.needs_turn()).await {
+            Err(error) if deferred.has_changed() => return Err(error.after_a_change()),
             taken => taken?,
         };
         let _ends_with_the_call = slot.ended().clone().drop_guard();
-        let create = move || late.make(&|| !slot.ended().is_cancelled(), turn);
+        let create = move || deferred.make(&|| !slot.ended().is_cancelled(), turn);
         tokio::task::spawn_blocking(create).await.map_err(|_| Error::Stopped)?
     }
 
-    /// Waits until a [`Late`] response can be created: for its turn if it needs one, and for a slot.
+    /// Waits until a [`Deferred`] response can be created: for its turn if it needs one, and for a slot.
     ///
     /// # Errors
     /// `TooManyRequests` if this takes too long.
-    pub(crate) async fn room_for_late(&self, needs_turn: bool) -> Result<(Option<Turn>, Slot), Error> {
+    pub(crate) async fn room_for_deferred(&self, needs_turn: bool) -> Result<(Option<Turn>, Slot), Error> {
         // The turn comes first, because waiting for it may take long.
         let turn = match needs_turn {
             true => Some(Turn::new(self.turns.take(self.owner()).await?)),
@@ -145,9 +145,9 @@ impl Call {
                 self.fill(header(&mut message));
                 Answer::Ready(message)
             }
-            late @ Answer::Late(_) => {
+            deferred @ Answer::Deferred(_) => {
                 let replica = Arc::clone(&self.replica);
-                late.map(move |mut message| {
+                deferred.map(move |mut message| {
                     fill(&*replica, header(&mut message));
                     message
                 })
@@ -157,12 +157,12 @@ impl Call {
 }
 
 fn fill(replica: &dyn Replica, header: &mut Option<ResponseHeader>) {
-    let standing = replica.standing();
+    let member_view = replica.member_view();
     let header = header.get_or_insert_default();
-    header.cluster_id = standing.cluster_id.get();
-    header.member_id = standing.member_id.get();
-    header.raft_term = standing.term;
+    header.cluster_id = member_view.cluster_id.get();
+    header.member_id = member_view.member_id.get();
+    header.raft_term = member_view.term;
     if header.revision == 0 {
-        header.revision = standing.revision;
+        header.revision = member_view.revision;
     }
 }

@@ -5,12 +5,12 @@ use http::HeaderMap;
 use super::requires_leader;
 use crate::api::Call;
 use crate::metrics::Metrics;
-use crate::{Error, Standing};
+use crate::{Error, MemberView};
 
 /// The data that decides whether a call is admitted.
 struct Admission<'a> {
     headers: &'a HeaderMap,
-    standing: Standing,
+    member_view: MemberView,
     /// Whether a learner may answer the call.
     for_learner: bool,
     is_stream: bool,
@@ -22,8 +22,8 @@ impl Call {
     /// # Errors
     /// The errors of [`admit`].
     pub(crate) fn admit(&self, headers: &HeaderMap, for_learner: bool) -> Result<(), Error> {
-        let (standing, is_stream) = (self.replica.standing(), self.rpc.is_stream());
-        admit(&Admission { headers, standing, for_learner, is_stream }, &self.metrics)
+        let (member_view, is_stream) = (self.replica.member_view(), self.rpc.is_stream());
+        admit(&Admission { headers, member_view, for_learner, is_stream }, &self.metrics)
     }
 }
 
@@ -35,7 +35,7 @@ impl Call {
 /// # Source
 /// etcd `server/etcdserver/api/v3rpc/interceptor.go`, `newUnaryInterceptor` and `newStreamInterceptor`.
 fn admit(call: &Admission<'_>, metrics: &Metrics) -> Result<(), Error> {
-    if call.standing.is_learner && !call.for_learner {
+    if call.member_view.is_learner && !call.for_learner {
         return Err(Error::NotSupportedForLearner);
     }
     let version = match call.headers.get("client-api-version") {
@@ -43,7 +43,7 @@ fn admit(call: &Admission<'_>, metrics: &Metrics) -> Result<(), Error> {
         None => "unknown",
     };
     metrics.count_client(version, call.is_stream);
-    if requires_leader(call.headers) && call.standing.leader == 0 {
+    if requires_leader(call.headers) && call.member_view.leader == 0 {
         return Err(Error::NoLeader);
     }
     Ok(())

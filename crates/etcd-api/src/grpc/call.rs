@@ -15,7 +15,7 @@ use http::{HeaderMap, HeaderValue, Response, header};
 use tokio::time::error::Elapsed;
 use tonic::{Code, Status};
 
-use super::late::{LateCall, answer_late};
+use super::deferred::{DeferredCall, answer_deferred};
 use super::rest::receive_rest;
 use super::started_call::StartedCall;
 use super::stream::produce;
@@ -131,12 +131,12 @@ pub(crate) async fn answer_range(call: &Call, headers: &HeaderMap, body: &mut Re
     let (request, begun) = received.begin(started, call);
     let again = may_be_sent_in_parts(&request).then(|| request.clone());
     match (run(call, request, begun).await, again) {
-        (Ok(Done::Late(late)), Some(request)) => {
+        (Ok(Done::Deferred(deferred)), Some(request)) => {
             // This member is already up to date.
             let request = RangeRequest { serializable: true, ..request };
             // Boxed, because large ranges would otherwise increase the future of all small ones.
             // The replica counts the responses that wait, as long as this exists.
-            let LateCall { begun, make: _waiting, .. } = *late;
+            let DeferredCall { begun, make: _waiting, .. } = *deferred;
             Box::pin(answer_in_parts(call, handled, request, begun)).await
         }
         (outcome, _) => end(call, handled, outcome).await,
@@ -242,7 +242,7 @@ pub(crate) async fn receive<M: Message + Default>(
 enum Done {
     /// The response with its frame.
     Frame(Bytes),
-    Late(Box<LateCall>),
+    Deferred(Box<DeferredCall>),
 }
 
 async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Result<Done, Status> {
@@ -270,7 +270,7 @@ async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Resul
             }
             Ok(Done::Frame(frame))
         }
-        Answer::Late(late) => Ok(Done::Late(Box::new(LateCall::new::<U>(begun, late)))),
+        Answer::Deferred(deferred) => Ok(Done::Deferred(Box::new(DeferredCall::new::<U>(begun, deferred)))),
     }
 }
 
@@ -279,7 +279,7 @@ async fn end(call: &Call, handled: Handled<'_>, outcome: Result<Done, Status>) -
     match outcome {
         Ok(Done::Frame(frame)) => finish(handled, frame),
         // Boxed, because it is rare.
-        Ok(Done::Late(late)) => Box::pin(answer_late(call, handled, *late)).await,
+        Ok(Done::Deferred(deferred)) => Box::pin(answer_deferred(call, handled, *deferred)).await,
         Err(status) => refuse(handled, status),
     }
 }

@@ -20,6 +20,6 @@ pub(crate) async fn leader_is_lost(shared: &Shared) {
     let mut without = 0;
     while without < MAX_ELECTION_TIMEOUTS {
         tokio::time::sleep(shared.options.election_timeout).await;
-        without = if shared.replica.standing().leader == 0 { without + 1 } else { 0 };
+        without = if shared.replica.member_view().leader == 0 { without + 1 } else { 0 };
     }
 }

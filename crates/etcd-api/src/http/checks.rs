@@ -47,7 +47,7 @@ impl Check {
             }
             Self::SerializableRead => read(shared, true).await.map_err(|error| error.to_string()),
             Self::LinearizableRead => read(shared, false).await.map_err(|error| error.to_string()),
-            Self::NonLearner if shared.replica.standing().is_learner => {
+            Self::NonLearner if shared.replica.member_view().is_learner => {
                 Err("not supported for learner".to_owned())
             }
             Self::NonLearner => Ok(()),

@@ -64,7 +64,7 @@ async fn check(shared: &Shared, excluded: &HashSet<&str>, serializable: bool) ->
             return Err(format!("ALARM {shown}"));
         }
     }
-    if !serializable && shared.replica.standing().leader == 0 {
+    if !serializable && shared.replica.member_view().leader == 0 {
         return Err("RAFT NO LEADER".to_owned());
     }
     match read(shared, serializable).await {

@@ -31,16 +31,16 @@ struct RaftStatus {
 }
 
 pub(super) async fn answer(State(shared): State<Arc<Shared>>) -> Response {
-    let (standing, status) = (shared.replica.standing(), shared.replica.status());
-    let is_leader = standing.leader == standing.member_id.get();
+    let (member_view, status) = (shared.replica.member_view(), shared.replica.status());
+    let is_leader = member_view.leader == member_view.member_id.get();
     let vars = Vars {
         cmdline: &shared.options.command_line,
         file_descriptor_limit: open_files_limit().unwrap_or_default(),
         raft_status: RaftStatus {
-            id: format!("{:x}", standing.member_id.get()),
-            term: standing.term,
+            id: format!("{:x}", member_view.member_id.get()),
+            term: member_view.term,
             commit: status.index,
-            lead: format!("{:x}", standing.leader),
+            lead: format!("{:x}", member_view.leader),
             raft_state: if is_leader { "StateLeader" } else { "StateFollower" },
             applied: status.applied_index,
         },

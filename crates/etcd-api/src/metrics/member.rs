@@ -30,16 +30,16 @@ impl fmt::Debug for Member {
 
 impl Collector for Member {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> Result<(), fmt::Error> {
-        let standing = self.0.standing();
+        let member_view = self.0.member_view();
         let status = self.0.status();
-        let is_leader = standing.leader == standing.member_id.get();
+        let is_leader = member_view.leader == member_view.member_id.get();
         let gauges = [
-            ("etcd_server_has_leader", "Whether or not a leader exists", i64::from(standing.leader != 0)),
+            ("etcd_server_has_leader", "Whether or not a leader exists", i64::from(member_view.leader != 0)),
             ("etcd_server_is_leader", "Whether or not this member is the leader", i64::from(is_leader)),
             (
                 "etcd_server_is_learner",
                 "Whether or not this member is a learner",
-                i64::from(standing.is_learner),
+                i64::from(member_view.is_learner),
             ),
             ("etcd_server_proposals_committed_total", "The committed Raft index", status.index as i64),
             ("etcd_server_proposals_applied_total", "The applied Raft index", status.applied_index as i64),
@@ -51,7 +51,11 @@ impl Collector for Member {
                 status.db_size,
             ),
             ("etcd_mvcc_db_total_size_in_use_in_bytes", "The bytes of the database in use", status.db_in_use),
-            ("etcd_debugging_mvcc_current_revision", "The current revision of the store", standing.revision),
+            (
+                "etcd_debugging_mvcc_current_revision",
+                "The current revision of the store",
+                member_view.revision,
+            ),
         ];
         for (name, help, value) in gauges {
             let metric = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;
@@ -63,7 +67,12 @@ impl Collector for Member {
         let named = [
             ("etcd_server_version", "The running version", "server_version", status.version),
             ("etcd_cluster_version", "The version of the cluster", "cluster_version", cluster),
-            ("etcd_server_id", "The member's id in hexadecimal", "server_id", standing.member_id.to_string()),
+            (
+                "etcd_server_id",
+                "The member's id in hexadecimal",
+                "server_id",
+                member_view.member_id.to_string(),
+            ),
         ];
         for (name, help, label, value) in named.into_iter().filter(|(_, _, _, value)| !value.is_empty()) {
             let mut family = encoder.encode_descriptor(name, help, None, MetricType::Gauge)?;

@@ -11,14 +11,14 @@ pub enum Answer<T> {
     /// The response is ready and small. It is sent at once.
     Ready(T),
     /// Creating the response takes long or needs much memory.
-    Late(Late<T>),
+    Deferred(Deferred<T>),
 }
 
 /// Creates a response on a thread for blocking work.
 ///
 /// If it is dropped before, the request has no effect, except for [changes that were already
-/// made](Late::after_a_change).
-pub struct Late<T> {
+/// made](Deferred::after_a_change).
+pub struct Deferred<T> {
     make: Box<Make<T>>,
     has_changed: bool,
     needs_turn: bool,
@@ -45,7 +45,7 @@ impl<T: Send + 'static> Answer<T> {
     pub(crate) async fn wait(self) -> Result<T, Error> {
         match self {
             Self::Ready(answer) => Ok(answer),
-            Self::Late(_) => {
+            Self::Deferred(_) => {
                 tokio::task::spawn_blocking(move || self.make(&|| true)).await.map_err(|_| Error::Stopped)?
             }
         }
@@ -58,7 +58,7 @@ impl<T: Send + 'static> Answer<T> {
     pub(crate) fn make(self, is_wanted: &IsWanted<'_>) -> Result<T, Error> {
         match self {
             Self::Ready(answer) => Ok(answer),
-            Self::Late(late) => late.make(is_wanted, None),
+            Self::Deferred(deferred) => deferred.make(is_wanted, None),
         }
     }
 
@@ -67,9 +67,9 @@ impl<T: Send + 'static> Answer<T> {
     pub fn map<U>(self, change: impl FnOnce(T) -> U + Send + 'static) -> Answer<U> {
         match self {
             Self::Ready(answer) => Answer::Ready(change(answer)),
-            Self::Late(Late { make, has_changed, needs_turn }) => {
+            Self::Deferred(Deferred { make, has_changed, needs_turn }) => {
                 let make = move |is_wanted: &IsWanted<'_>, turn| make(is_wanted, turn).map(change);
-                Answer::Late(Late { make: Box::new(make), has_changed, needs_turn })
+                Answer::Deferred(Deferred { make: Box::new(make), has_changed, needs_turn })
             }
         }
     }
@@ -85,7 +85,7 @@ pub(crate) async fn complete<T: Send + 'static>(
     answer.await?.wait().await
 }
 
-impl<T> Late<T> {
+impl<T> Deferred<T> {
     /// Returns a response that `make` creates.
     pub fn new(make: impl FnOnce(&IsWanted<'_>) -> Result<T, Error> + Send + 'static) -> Self {
         let make = move |is_wanted: &IsWanted<'_>, _turn| make(is_wanted);
@@ -126,8 +126,8 @@ impl<T> Late<T> {
     }
 }
 
-impl<T> fmt::Debug for Late<T> {
+impl<T> fmt::Debug for Deferred<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Late").field("has_changed", &self.has_changed).finish_non_exhaustive()
+        f.debug_struct("Deferred").field("has_changed", &self.has_changed).finish_non_exhaustive()
     }
 }

@@ -32,12 +32,12 @@ pub(super) struct Encoder<'a> {
 
 impl<'a> Encoder<'a> {
     pub(super) fn new(session: &'a Session) -> Self {
-        let standing = session.call.replica.standing();
+        let member_view = session.call.replica.member_view();
         let header = ResponseHeader {
-            cluster_id: standing.cluster_id.get(),
-            member_id: standing.member_id.get(),
+            cluster_id: member_view.cluster_id.get(),
+            member_id: member_view.member_id.get(),
             revision: -1,
-            raft_term: standing.term,
+            raft_term: member_view.term,
         };
         Self { session, header, field: BytesMut::new() }
     }

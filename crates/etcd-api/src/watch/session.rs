@@ -91,7 +91,7 @@ impl Session {
                 Err(error) => return self.stream.refuse(refusal(&error)),
             };
             let mut permissions = self.permissions.lock();
-            // With the lock, no change of users is missed: either the check is repeated here, or the next review
+            // With the lock, no change of users is missed: either the check is repeated here, or the next check
             // includes the new watcher.
             if *self.auth_revision.borrow() == revision {
                 permissions.owner = Some(owner);
@@ -118,7 +118,7 @@ impl Session {
     }
 
     /// If users or roles have changed, ends the watchers whose user may no longer read their keys. Returns their ids.
-    fn review(&self) -> HashSet<i64> {
+    fn cancel_unauthorized(&self) -> HashSet<i64> {
         let revision = *self.auth_revision.borrow();
         let mut permissions = self.permissions.lock();
         if std::mem::replace(&mut permissions.revision, revision) == revision {
@@ -126,7 +126,8 @@ impl Session {
         }
         let Some(owner) = &permissions.owner else { return HashSet::new() };
         let refused = |key: &[u8], end: &[u8]| self.call.replica.recheck_watch(owner, key, end).err();
-        let ended = self.stream.review(|key, end| refused(key, end).map(|error| refusal(&error)));
+        let ended =
+            self.stream.cancel_unauthorized(|key, end| refused(key, end).map(|error| refusal(&error)));
         self.memory.remove_watchers(ended.len());
         ended
     }
@@ -141,7 +142,7 @@ impl Session {
             let polled = self.stream.poll_batch(context, batch);
             // Checked after the poll, so that events after a change of users are only sent if they are still
             // permitted.
-            let ended = self.review();
+            let ended = self.cancel_unauthorized();
             if !ended.is_empty() {
                 batch.retain(
                     |response| !matches!(response, Response::Events(some) if ended.contains(&some.id)),

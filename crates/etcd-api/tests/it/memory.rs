@@ -11,8 +11,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use etcd_api::{
-    Access, Accounts, Answer, Caller, Error, IsWanted, KeyspaceHash, Late, Maintenance, MembersError,
-    Membership, RangeCursor, Replica, ReplicaStatus, Standing,
+    Access, Accounts, Answer, Caller, Deferred, Error, IsWanted, KeyspaceHash, Maintenance, MemberView,
+    MembersError, Membership, RangeCursor, Replica, ReplicaStatus,
 };
 use etcd_membership::{Change, ChangeError, ClusterId, Member, MemberId};
 use etcd_proto::EncodedRange;
@@ -103,14 +103,14 @@ impl Memory {
             Ok(answer)
         };
         let late = if takes_turns {
-            Late::in_turn(move |is_wanted, turn| {
+            Deferred::in_turn(move |is_wanted, turn| {
                 let _turn = turn.expect("the API waits for it");
                 make(is_wanted)
             })
         } else {
-            Late::new(make)
+            Deferred::new(make)
         };
-        Answer::Late(late.after_a_change())
+        Answer::Deferred(late.after_a_change())
     }
 
     /// Waits until the key is not stuck.
@@ -346,9 +346,9 @@ impl Replica for Memory {
         }]
     }
 
-    fn standing(&self) -> Standing {
+    fn member_view(&self) -> MemberView {
         let state = self.state();
-        Standing {
+        MemberView {
             cluster_id: ClusterId::new(CLUSTER),
             member_id: MemberId::new(MEMBER),
             leader: state.leader,

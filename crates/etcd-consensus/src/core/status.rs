@@ -24,7 +24,7 @@ pub struct CoreStatus {
 
 /// The reports that the core needs at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Awaits {
+pub struct AwaitedReports {
     /// [`Core::persisted`]: a leader or candidate counts its own log for the quorum, and committed entries
     /// are returned only when they are durable.
     pub persisted: bool,
@@ -87,10 +87,10 @@ impl Core {
 
     /// Returns the reports that would allow this member to continue some work. All other reports can wait for
     /// the next input.
-    pub fn awaits(&self) -> Awaits {
+    pub fn awaits(&self) -> AwaitedReports {
         let log = &self.raw.raft.raft_log;
         let passive = self.raw.raft.state == raft::StateRole::Follower && self.transfer.is_none();
-        Awaits {
+        AwaitedReports {
             persisted: !passive || self.installing.is_some() || log.committed > log.persisted,
             applied: self.transfer.is_some() || self.installing.is_some() || self.is_overloaded(),
         }

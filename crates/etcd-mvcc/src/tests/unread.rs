@@ -111,7 +111,7 @@ fn reading_stops_at_the_budget_and_continues_with_a_new_one() {
     assert!(matches!(abandoned, Err(RangeError::Abandoned)));
 
     let check = |keys, bytes| {
-        fixture.store.try_txn(
+        fixture.store.check_txn_budget(
             &request,
             &mut Budget::new(0, 0, &wanted),
             &mut Budget::new(keys, bytes, &wanted),

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use etcd_apply::AuthEvent;
 use etcd_auth::{
-    Identity, Jwt, JwtOptions, KeyError, OptionsError, Proven, SignError, SimpleTokens, TokenOptions,
+    Identity, Jwt, JwtOptions, KeyError, OptionsError, SignError, SimpleTokens, TokenOptions, VerifiedToken,
 };
 use parking_lot::RwLock;
 use rand::distr::{Alphabetic, SampleString as _};
@@ -46,7 +46,7 @@ pub enum TokenError {
 /// The tokens of this member, of one type.
 pub(crate) enum Tokens {
     Simple { table: RwLock<SimpleTokens>, started: Instant },
-    Jwt { jwt: Jwt, proven: RwLock<HashMap<Box<str>, Proven>>, random: SystemRandom },
+    Jwt { jwt: Jwt, verified: RwLock<HashMap<Box<str>, VerifiedToken>>, random: SystemRandom },
 }
 
 impl Tokens {
@@ -86,7 +86,7 @@ impl Tokens {
                 let user = table.read().user(token, started.elapsed())?;
                 Some(Identity::new(user, revision))
             }
-            Self::Jwt { jwt, proven, .. } => verify(jwt, proven, token),
+            Self::Jwt { jwt, verified, .. } => verify(jwt, verified, token),
         }
     }
 
@@ -125,21 +125,21 @@ fn signed(options: &JwtOptions) -> Result<Tokens, TokenError> {
     let (public, private) = (read(&options.public_key)?, read(&options.private_key)?);
     let random = SystemRandom::new();
     let jwt = Jwt::new(options.algorithm, public.as_deref(), private.as_deref(), options.ttl, &random)?;
-    Ok(Tokens::Jwt { jwt, proven: RwLock::default(), random })
+    Ok(Tokens::Jwt { jwt, verified: RwLock::default(), random })
 }
 
-fn verify(jwt: &Jwt, known: &RwLock<HashMap<Box<str>, Proven>>, token: &str) -> Option<Identity> {
+fn verify(jwt: &Jwt, known: &RwLock<HashMap<Box<str>, VerifiedToken>>, token: &str) -> Option<Identity> {
     let now = since_1970();
-    if let Some(proven) = known.read().get(token) {
-        return proven.at(now).cloned();
+    if let Some(verified) = known.read().get(token) {
+        return verified.at(now).cloned();
     }
-    let proven = jwt.verify(token, now)?;
-    let who = proven.at(now).cloned();
+    let verified = jwt.verify(token, now)?;
+    let who = verified.at(now).cloned();
     let mut known = known.write();
     if known.len() >= MAX_VERIFIED {
         known.clear();
     }
-    known.insert(token.into(), proven);
+    known.insert(token.into(), verified);
     who
 }
 

@@ -17,9 +17,9 @@ pub(crate) async fn compact_automatically(mode: AutoCompaction, replica: ServerR
     let Some(mut plan) = Plan::new(mode, started.elapsed()) else { return std::future::pending().await };
     let kind = if matches!(mode, AutoCompaction::Revisions(_)) { "revision" } else { "periodic" };
     loop {
-        let standing = replica.standing();
-        let leads = standing.leader == standing.member_id.get();
-        if let Some(revision) = plan.look(started.elapsed(), standing.revision, leads) {
+        let member_view = replica.member_view();
+        let leads = member_view.leader == member_view.member_id.get();
+        if let Some(revision) = plan.look(started.elapsed(), member_view.revision, leads) {
             info!(revision, "starting auto {kind} compaction");
             let begun = Instant::now();
             match replica.compact(&Caller::Anonymous, CompactionRequest { revision, physical: false }).await {

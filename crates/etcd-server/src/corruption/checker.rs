@@ -114,8 +114,8 @@ impl Checker {
     }
 
     fn leads(&self) -> bool {
-        let standing = self.replica.standing();
-        standing.leader == standing.member_id.get()
+        let member_view = self.replica.member_view();
+        member_view.leader == member_view.member_id.get()
     }
 
     async fn own(&self) -> Result<OwnHash, Error> {

@@ -1,6 +1,6 @@
 //! Lists leases and their keys. There may be millions, so they are read in parts or on a thread for blocking work.
 
-use etcd_api::{Answer, Caller, Error, IsWanted, Late};
+use etcd_api::{Answer, Caller, Deferred, Error, IsWanted};
 use etcd_auth::Identity;
 use etcd_lease::LeaseId;
 use etcd_mvcc::{Budget, RangeError};
@@ -77,7 +77,7 @@ impl ServerReplica {
             return Ok(self.lease_ids(who.as_ref(), &|| true)?.into());
         }
         let replica = self.clone();
-        Ok(Answer::Late(Late::new(move |is_wanted| replica.lease_ids(who.as_ref(), is_wanted))))
+        Ok(Answer::Deferred(Deferred::new(move |is_wanted| replica.lease_ids(who.as_ref(), is_wanted))))
     }
 
     fn lease_ids(&self, who: Option<&Identity>, is_wanted: &IsWanted<'_>) -> Result<Vec<i64>, Error> {

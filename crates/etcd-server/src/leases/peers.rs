@@ -5,7 +5,7 @@ use etcd_failpoints::{Place, reach_async};
 use etcd_lease::LeaseId;
 use etcd_mvcc::Budget;
 use etcd_proto::etcdserverpb::LeaseTimeToLiveResponse;
-use etcd_transport::{LeaseNode, LeaseQuestionError, LeaseRefusal};
+use etcd_transport::{LeaseNode, LeaseRefusal, LeaseRequestError};
 use tokio::time::timeout;
 use tracing::debug;
 
@@ -39,9 +39,9 @@ impl ServerReplica {
 }
 
 /// Returns an error if the answer of the leader is final. Otherwise, the request can be repeated.
-fn check_final(url: &str, error: &LeaseQuestionError) -> Result<(), Refusal> {
+fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), Refusal> {
     match error {
-        LeaseQuestionError::Refused(LeaseRefusal::NotFound) => Err(Refusal::NotFound),
+        LeaseRequestError::Refused(LeaseRefusal::NotFound) => Err(Refusal::NotFound),
         _ => {
             debug!(url, %error, "the leader did not answer a lease request");
             Ok(())

@@ -70,7 +70,7 @@ impl fmt::Debug for Cluster {
 
 impl Collector for Cluster {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let local = self.replica.standing().member_id.to_string();
+        let local = self.replica.member_view().member_id.to_string();
         let members = self.replica.members().into_iter().map(|member| (member.id, 1));
         let removed = self.replica.removed_members().into_iter().map(|id| (id, 0));
         let known = members.chain(removed);

@@ -7,7 +7,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use etcd_api::{Access, Accounts as _, Credentials, Error, KeyspaceHash, MembersError, Replica as _};
 use etcd_membership::{ChangeError, Member, MemberId};
-use etcd_transport::{HASH_KV_PATH, HashKvAnswer, HashKvHeader, HashKvQuestion, PROMOTE_PATH};
+use etcd_transport::{HASH_KV_PATH, HashKvAnswer, HashKvHeader, PROMOTE_PATH, PeerHashKvRequest};
 use http::{Extensions, HeaderMap, StatusCode, header};
 use tracing::warn;
 
@@ -37,17 +37,17 @@ async fn hash_kv(State(replica): State<ServerReplica>, headers: HeaderMap, body:
     if headers.get(CLUSTER_ID).is_some_and(|theirs| theirs.as_bytes() != cluster_id.as_bytes()) {
         return text(StatusCode::PRECONDITION_FAILED, &replica, "cluster ID mismatch\n".to_owned());
     }
-    let Ok(question) = serde_json::from_slice::<HashKvQuestion>(&body) else {
+    let Ok(question) = serde_json::from_slice::<PeerHashKvRequest>(&body) else {
         return text(StatusCode::BAD_REQUEST, &replica, "error unmarshalling request\n".to_owned());
     };
     match replica.hash_kv(question.revision).await {
         Ok(found) => {
-            let standing = replica.standing();
+            let member_view = replica.member_view();
             let header = HashKvHeader {
-                cluster_id: standing.cluster_id.get(),
-                member_id: standing.member_id.get(),
+                cluster_id: member_view.cluster_id.get(),
+                member_id: member_view.member_id.get(),
                 revision: found.revision,
-                raft_term: standing.term,
+                raft_term: member_view.term,
             };
             let KeyspaceHash { hash, compact_revision, hash_revision, .. } = found;
             Json(HashKvAnswer { header, hash, compact_revision, hash_revision }).into_response()

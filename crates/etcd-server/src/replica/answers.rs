@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use etcd_api::{Answer, Caller, Error, IsWanted, Late, Turn};
+use etcd_api::{Answer, Caller, Deferred, Error, IsWanted, Turn};
 use etcd_apply::{Request, Response};
 use etcd_auth::Identity;
 use etcd_http::long_work;
@@ -42,7 +42,7 @@ const SMALL_BYTES: usize = 2 << 20;
 
 /// If more large responses than this are waiting, fewer bytes are read at once. Otherwise, thousands of requests with large
 /// responses would keep the threads of all connections busy, only to find out that the responses are large.
-const MANY_LATE: usize = 32;
+const MANY_DEFERRED: usize = 32;
 const FEW_BYTES: usize = 64 << 10;
 
 /// The rows that a transaction reads.
@@ -63,7 +63,7 @@ impl ServerReplica {
         who: Option<Identity>,
         mut read: impl FnMut(&Self, &mut Budget<'_>) -> Result<T, RangeError> + Send + 'static,
     ) -> Result<Answer<T>, Error> {
-        let is_busy = Arc::strong_count(&self.0.late) > MANY_LATE;
+        let is_busy = Arc::strong_count(&self.0.deferred) > MANY_DEFERRED;
         let bytes = if is_busy { FEW_BYTES } else { SMALL_BYTES };
         match read(self, &mut Budget::new(SMALL_KEYS, bytes, &|| true)) {
             Ok(answer) => {
@@ -71,10 +71,10 @@ impl ServerReplica {
                 Ok(Answer::Ready(answer))
             }
             Err(RangeError::OverBudget) => {
-                let (replica, counted) = (self.clone(), Arc::clone(&self.0.late));
-                Ok(Answer::Late(Late::new(move |is_wanted| {
+                let (replica, counted) = (self.clone(), Arc::clone(&self.0.deferred));
+                Ok(Answer::Deferred(Deferred::new(move |is_wanted| {
                     let _counted = counted;
-                    let answer = replica.read_late(is_wanted, |budget| read(&replica, budget))?;
+                    let answer = replica.read_deferred(is_wanted, |budget| read(&replica, budget))?;
                     replica.check_auth_revision(who.as_ref())?;
                     Ok(answer)
                 })))
@@ -92,7 +92,7 @@ impl ServerReplica {
             room().await.map_err(Error::after_a_change)?;
         }
         match self.read(None, move |_, budget| unread.read(budget)) {
-            Ok(Answer::Late(late)) => Ok(Answer::Late(late.after_a_change())),
+            Ok(Answer::Deferred(deferred)) => Ok(Answer::Deferred(deferred.after_a_change())),
             Ok(ready) => Ok(ready),
             Err(error) => Err(error.after_a_change()),
         }
@@ -118,7 +118,7 @@ impl ServerReplica {
         self.check(caller, |_, who| state.permit_txn(who, request, &lease_keys)).await?;
         // Other errors are reported when the transaction is applied.
         let mut compares = small();
-        let tried = self.0.store.try_txn(request, &mut compares, &mut small());
+        let tried = self.0.store.check_txn_budget(request, &mut compares, &mut small());
         Ok(match tried {
             Err(RangeError::OverBudget) if compares.is_used_up() => Rows::ManyCompared,
             Err(RangeError::OverBudget) => Rows::Many,
@@ -169,12 +169,12 @@ impl ServerReplica {
                 turn.end_after(compares_take * PAUSE);
             }
             let mut answer = unread(response?)?;
-            let read = replica.read_late(is_wanted, |budget| answer.read(budget));
+            let read = replica.read_deferred(is_wanted, |budget| answer.read(budget));
             read.map_err(Error::after_a_change)
         };
-        Answer::Late(match rows {
-            Rows::ManyCompared => Late::in_turn(write),
-            Rows::Few | Rows::Many => Late::new(move |is_wanted| write(is_wanted, None)),
+        Answer::Deferred(match rows {
+            Rows::ManyCompared => Deferred::in_turn(write),
+            Rows::Few | Rows::Many => Deferred::new(move |is_wanted| write(is_wanted, None)),
         })
     }
 
@@ -184,8 +184,8 @@ impl ServerReplica {
     /// If the response would be too large, or if the compares read too many keys.
     fn check_size(&self, request: &TxnRequest, is_wanted: &IsWanted<'_>) -> Result<usize, Error> {
         let mut compares = Budget::new(COMPARED_KEYS, ANSWER_BYTES, is_wanted);
-        let checked =
-            self.read_late(is_wanted, |answer| self.0.store.try_txn(request, &mut compares, answer));
+        let checked = self
+            .read_deferred(is_wanted, |answer| self.0.store.check_txn_budget(request, &mut compares, answer));
         if compares.is_used_up() {
             return Err(Error::CompareOverLimit { keys: COMPARED_KEYS, bytes: ANSWER_BYTES });
         }
@@ -193,7 +193,7 @@ impl ServerReplica {
     }
 
     /// Reads until the client disconnects, or until the request times out.
-    fn read_late<T>(
+    fn read_deferred<T>(
         &self,
         is_wanted: &IsWanted<'_>,
         read: impl FnOnce(&mut Budget<'_>) -> Result<T, RangeError>,
@@ -214,7 +214,7 @@ impl ServerReplica {
 /// # Errors
 /// `TooManyRequests` if the client does not read them.
 pub(crate) async fn room() -> Result<(), Error> {
-    etcd_http::room().await.map_err(|_does_not_read| Error::TooManyRequests)
+    etcd_http::room().await.map_err(|_slow_client| Error::TooManyRequests)
 }
 
 fn small() -> Budget<'static> {

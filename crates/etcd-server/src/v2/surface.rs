@@ -10,7 +10,7 @@ use etcd_apply::{ApplyError, Request, Response, V2Keys};
 use etcd_consensus::{Raft, Role};
 use etcd_membership::MemberId;
 use etcd_proto::etcdserverpb;
-use etcd_transport::Sending;
+use etcd_transport::SendStats;
 use etcd_v2api::{Follower, Latency, LeaderInfo, LeaderStats, SelfStats, SendCounts, V2, WriteError};
 use etcd_v2store::{Event, Sink, Stats, View, Watch, WatchId, WatchOptions};
 use parking_lot::Mutex;
@@ -142,8 +142,8 @@ impl V2 for ServerV2 {
     }
 }
 
-fn follower(sending: Sending, active: bool, matched: u64) -> Follower {
-    let Sending { current, average, deviation, minimum, maximum, success, fail, .. } = sending;
+fn follower(sending: SendStats, active: bool, matched: u64) -> Follower {
+    let SendStats { current, average, deviation, minimum, maximum, success, fail, .. } = sending;
     let latency = Latency { current, average, deviation, minimum, maximum };
     Follower { latency, counts: SendCounts { fail, success }, active, matched }
 }

@@ -49,7 +49,7 @@ struct IdleConnection {
 /// The error of a request about a lease.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum LeaseQuestionError {
+pub enum LeaseRequestError {
     /// The URL is invalid.
     #[error(transparent)]
     Url(UrlError),
@@ -77,11 +77,11 @@ impl LeaseClient {
     ///
     /// # Errors
     /// If there was no valid response. The lease may be renewed nevertheless.
-    pub async fn renew(&self, url: &str, id: i64, patience: Duration) -> Result<i64, LeaseQuestionError> {
+    pub async fn renew(&self, url: &str, id: i64, patience: Duration) -> Result<i64, LeaseRequestError> {
         let question = LeaseKeepAliveRequest { id }.encode_to_vec();
         let answer: LeaseKeepAliveResponse = self.ask(url, RENEW, question.into(), patience).await?;
         if answer.id != id {
-            return Err(LeaseQuestionError::Failed("lease: renew id mismatch".to_owned()));
+            return Err(LeaseRequestError::Failed("lease: renew id mismatch".to_owned()));
         }
         Ok(answer.ttl)
     }
@@ -95,7 +95,7 @@ impl LeaseClient {
         url: &str,
         id: i64,
         patience: Duration,
-    ) -> Result<LeaseTimeToLiveResponse, LeaseQuestionError> {
+    ) -> Result<LeaseTimeToLiveResponse, LeaseRequestError> {
         let lease_time_to_live_request = Some(LeaseTimeToLiveRequest { id, keys: false });
         let question = LeaseInternalRequest { lease_time_to_live_request };
         let answer: LeaseInternalResponse =
@@ -103,7 +103,7 @@ impl LeaseClient {
         answer
             .lease_time_to_live_response
             .filter(|found| found.id == id)
-            .ok_or_else(|| LeaseQuestionError::Failed("lease: TTL id mismatch".to_owned()))
+            .ok_or_else(|| LeaseRequestError::Failed("lease: TTL id mismatch".to_owned()))
     }
 
     async fn ask<M: Message + Default>(
@@ -112,16 +112,16 @@ impl LeaseClient {
         path: &str,
         question: Bytes,
         patience: Duration,
-    ) -> Result<M, LeaseQuestionError> {
+    ) -> Result<M, LeaseRequestError> {
         let bytes = timeout(patience, self.exchange(url, path, question))
             .await
-            .map_err(|_| LeaseQuestionError::Failed(ExchangeError::Timeout.to_string()))??;
-        M::decode(bytes).map_err(|error| LeaseQuestionError::Failed(error.to_string()))
+            .map_err(|_| LeaseRequestError::Failed(ExchangeError::Timeout.to_string()))??;
+        M::decode(bytes).map_err(|error| LeaseRequestError::Failed(error.to_string()))
     }
 
-    async fn exchange(&self, url: &str, path: &str, question: Bytes) -> Result<Bytes, LeaseQuestionError> {
+    async fn exchange(&self, url: &str, path: &str, question: Bytes) -> Result<Bytes, LeaseRequestError> {
         let _permit = self.0.permits.acquire().await.map_err(|error| failed(&error))?;
-        let target = PeerUrl::parse(url).map_err(LeaseQuestionError::Url)?;
+        let target = PeerUrl::parse(url).map_err(LeaseRequestError::Url)?;
         // The leader closes idle connections after some time. So if an idle connection fails, this is not an
         // error of the leader, and the next connection is tried.
         while let Some(connection) = self.0.take(url) {
@@ -165,7 +165,7 @@ impl LeaseClient {
 
 enum AskError {
     Connection(ExchangeError),
-    Answer(LeaseQuestionError),
+    Answer(LeaseRequestError),
 }
 
 impl Inner {
@@ -192,7 +192,7 @@ impl Inner {
     }
 }
 
-fn error_from_response(status: StatusCode, said: &[u8]) -> LeaseQuestionError {
+fn error_from_response(status: StatusCode, said: &[u8]) -> LeaseRequestError {
     let said = String::from_utf8_lossy(said);
     let said = said.trim_end();
     let refusal = match status {
@@ -201,12 +201,12 @@ fn error_from_response(status: StatusCode, said: &[u8]) -> LeaseQuestionError {
         _ if said == LeaseRefusal::NotPrimary.to_string() => LeaseRefusal::NotPrimary,
         _ => {
             let said: String = said.chars().take(200).collect();
-            return LeaseQuestionError::Failed(format!("unexpected answer {status}: {said}"));
+            return LeaseRequestError::Failed(format!("unexpected answer {status}: {said}"));
         }
     };
-    LeaseQuestionError::Refused(refusal)
+    LeaseRequestError::Refused(refusal)
 }
 
-fn failed(error: &dyn std::error::Error) -> LeaseQuestionError {
-    LeaseQuestionError::Failed(error.to_string())
+fn failed(error: &dyn std::error::Error) -> LeaseRequestError {
+    LeaseRequestError::Failed(error.to_string())
 }

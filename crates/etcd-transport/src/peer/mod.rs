@@ -25,7 +25,7 @@ use crate::codec::StreamKind;
 use crate::metrics::PeerMetrics;
 use crate::node::SnapshotSource;
 use crate::shared::Shared;
-use crate::traffic::{Sending, SendingLog};
+use crate::traffic::{SendStats, SendingLog};
 use crate::url::{PeerUrl, UrlPicker};
 use crate::{Node, Options};
 
@@ -159,7 +159,7 @@ impl Peer {
         self.status.snapshot(self.urls.all())
     }
 
-    pub(crate) fn sending(&self) -> Sending {
+    pub(crate) fn sending(&self) -> SendStats {
         self.sending.read()
     }
 

@@ -9,7 +9,7 @@ use etcd_http::{Routes, Workers, serve};
 use etcd_proto::etcdserverpb::{LeaseKeepAliveRequest, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse};
 use etcd_proto::leasepb::LeaseInternalRequest;
 use etcd_proto::prost::Message as _;
-use etcd_transport::{LeaseNode, LeaseQuestionError, LeaseRefusal, lease_routes, port_options};
+use etcd_transport::{LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes, port_options};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -66,11 +66,11 @@ async fn connections_to_the_leader_are_reused() {
     for id in [1, 8, 9] {
         let renewed = client.renew(&url, id, PATIENCE).await;
         assert!(
-            matches!(renewed, Err(LeaseQuestionError::Refused(found)) if found == refusal(id)),
+            matches!(renewed, Err(LeaseRequestError::Refused(found)) if found == refusal(id)),
             "{renewed:?}"
         );
         let left = client.time_to_live(&url, id, PATIENCE).await;
-        assert!(matches!(left, Err(LeaseQuestionError::Refused(found)) if found == refusal(id)), "{left:?}");
+        assert!(matches!(left, Err(LeaseRequestError::Refused(found)) if found == refusal(id)), "{left:?}");
     }
     drain.cancel();
     member.stop().await;
@@ -100,7 +100,7 @@ async fn an_unreachable_member_or_a_follower_is_an_error() {
     let client = member.transport.lease_client();
     let error = client.renew("http://127.0.0.1:1", 7, PATIENCE).await.unwrap_err();
     assert_eq!(error.to_string(), "connection refused");
-    assert!(matches!(client.renew("127.0.0.1", 7, PATIENCE).await, Err(LeaseQuestionError::Url(_))));
+    assert!(matches!(client.renew("127.0.0.1", 7, PATIENCE).await, Err(LeaseRequestError::Url(_))));
     let (_port, url) = silent().await;
     let error = client.renew(&url, 7, Duration::from_millis(100)).await.unwrap_err();
     assert_eq!(error.to_string(), "the peer did not answer in time");

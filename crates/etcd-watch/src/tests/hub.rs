@@ -51,7 +51,7 @@ fn a_watcher_without_permission_ends_with_a_reason() {
     take(&stream);
     fixture.commit(&[("a", Some("1")), ("b", Some("1"))]);
     let requested = [(&b"a"[..], &b""[..]), (b"a", b"c"), (b"b", b"\0")];
-    let removed = stream.review(|key, end| {
+    let removed = stream.cancel_unauthorized(|key, end| {
         assert!(requested.contains(&(key, end)), "{key:?} {end:?}");
         (key == b"a" && end != b"c").then_some(Cow::Borrowed("because"))
     });

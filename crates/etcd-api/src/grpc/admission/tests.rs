@@ -4,7 +4,7 @@ use prometheus_client::registry::Registry;
 
 use super::{Admission, admit};
 use crate::metrics::Metrics;
-use crate::{Error, Standing};
+use crate::{Error, MemberView};
 
 const LEADER: u64 = 5;
 
@@ -14,7 +14,7 @@ fn check(
     for_learner: bool,
     headers: &[(&'static str, &[u8])],
 ) -> Result<(), Error> {
-    let standing = Standing {
+    let member_view = MemberView {
         cluster_id: ClusterId::new(1),
         member_id: MemberId::new(2),
         leader,
@@ -27,7 +27,7 @@ fn check(
         map.insert(*name, HeaderValue::from_bytes(value).expect("a header value"));
     }
     let metrics = Metrics::register(&mut Registry::default());
-    admit(&Admission { headers: &map, standing, for_learner, is_stream: false }, &metrics)
+    admit(&Admission { headers: &map, member_view, for_learner, is_stream: false }, &metrics)
 }
 
 #[test]

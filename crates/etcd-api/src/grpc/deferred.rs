@@ -16,13 +16,13 @@ use super::{Body, message};
 use crate::api::{Call, Shared};
 use crate::metrics::Handled;
 use crate::replica::Turn;
-use crate::{Error, Late};
+use crate::{Deferred, Error};
 
 /// The size of the parts in which a response is sent.
 const PART_BYTES: usize = 64 << 10;
 
 /// A call whose response is created later.
-pub(super) struct LateCall {
+pub(super) struct DeferredCall {
     pub(super) begun: StartedCall,
     pub(super) make: Box<MakeFrame>,
     /// Whether the request was already applied.
@@ -33,11 +33,14 @@ pub(super) struct LateCall {
 /// Creates the frame of a response, and returns the number of its keys.
 type MakeFrame = dyn FnOnce(&Sink, Option<Turn>) -> Result<(Bytes, i64), Error> + Send;
 
-impl LateCall {
-    pub(super) fn new<U: Unary>(begun: StartedCall, late: Late<<U::Answer as Reply>::Message>) -> Self {
-        let (has_changed, needs_turn) = (late.has_changed(), late.needs_turn());
+impl DeferredCall {
+    pub(super) fn new<U: Unary>(
+        begun: StartedCall,
+        deferred: Deferred<<U::Answer as Reply>::Message>,
+    ) -> Self {
+        let (has_changed, needs_turn) = (deferred.has_changed(), deferred.needs_turn());
         let make = move |sink: &Sink, turn| {
-            let answer = late.make(&|| sink.is_wanted(), turn)?;
+            let answer = deferred.make(&|| sink.is_wanted(), turn)?;
             let frame = long_work(|| message::encode(&answer))
                 .map_err(|status| Error::Unknown(status.message().into()))?;
             Ok((frame, U::count(&answer)))
@@ -65,17 +68,21 @@ impl LateCall {
 }
 
 /// Creates the response on another thread, as soon as there is a free slot.
-pub(super) async fn answer_late(call: &Call, handled: Handled<'_>, late: LateCall) -> Response<Body> {
-    match within(late.begun.left(), call.room_for_late(late.needs_turn))
+pub(super) async fn answer_deferred(
+    call: &Call,
+    handled: Handled<'_>,
+    deferred: DeferredCall,
+) -> Response<Body> {
+    match within(deferred.begun.left(), call.room_for_deferred(deferred.needs_turn))
         .await
         .unwrap_or(Err(Error::DeadlineExceeded))
     {
         Ok((turn, slot)) => {
-            let (ongoing, deadline) = (call.metrics.outlive(handled), late.begun.deadline());
+            let (ongoing, deadline) = (call.metrics.outlive(handled), deferred.begun.deadline());
             let shared = Arc::clone(call.shared());
-            produce(ongoing, slot, deadline, Box::new(move |sink| late.send(&shared, turn, sink)))
+            produce(ongoing, slot, deadline, Box::new(move |sink| deferred.send(&shared, turn, sink)))
         }
-        Err(error) if late.has_changed => refuse(handled, error.after_a_change().into()),
+        Err(error) if deferred.has_changed => refuse(handled, error.after_a_change().into()),
         Err(error) => refuse(handled, error.into()),
     }
 }
