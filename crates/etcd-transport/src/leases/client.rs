@@ -17,6 +17,7 @@ use http_body_util::Full;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{ANSWER_LIMIT, INTERNAL, LeaseRefusal, PROTOBUF, RENEW};
 use crate::Transport;
@@ -109,14 +110,17 @@ impl LeaseClient {
     async fn ask<M: Message + Default>(
         &self,
         url: &str,
-        path: &str,
+        path: &'static str,
         question: Bytes,
         patience: Duration,
     ) -> Result<M, LeaseRequestError> {
-        let bytes = timeout(patience, self.exchange(url, path, question))
-            .await
-            .map_err(|_| LeaseRequestError::Failed(ExchangeError::Timeout.to_string()))??;
-        M::decode(bytes).map_err(|error| LeaseRequestError::Failed(error.to_string()))
+        // A separate task does this. A caller is not polled while its client does not read, and would keep its permit.
+        let (client, url) = (self.clone(), url.to_owned());
+        let exchange = async move { timeout(patience, client.exchange(&url, path, question)).await };
+        let finished =
+            AbortOnDropHandle::new(tokio::spawn(exchange)).await.map_err(|error| failed(&error))?;
+        let bytes = finished.map_err(|_| failed(&ExchangeError::Timeout))??;
+        M::decode(bytes).map_err(|error| failed(&error))
     }
 
     async fn exchange(&self, url: &str, path: &str, question: Bytes) -> Result<Bytes, LeaseRequestError> {

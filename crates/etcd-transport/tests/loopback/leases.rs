@@ -10,6 +10,7 @@ use etcd_proto::etcdserverpb::{LeaseKeepAliveRequest, LeaseTimeToLiveRequest, Le
 use etcd_proto::leasepb::LeaseInternalRequest;
 use etcd_proto::prost::Message as _;
 use etcd_transport::{LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes, port_options};
+use futures_util::FutureExt as _;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -141,4 +142,27 @@ async fn responses_are_those_of_etcd() {
     let (status, _, said) = ask(address, "POST /leases/internal", &[], &with_keys).await;
     assert_eq!((status, said.matches('b').count()), (200, 1 << 20));
     drain.cancel();
+}
+
+/// The renewals of a stream are not polled while its client does not read the responses.
+#[tokio::test]
+async fn requests_that_are_not_polled_do_not_block_others() {
+    let drain = CancellationToken::new();
+    let url = format!("http://{}", leader(&drain, port_options()).await);
+    let member = TestMember::start(1).await;
+    let client = member.transport.lease_client();
+    let mut stalled = Vec::new();
+    for _ in 0..200 {
+        for mut request in [
+            client.renew(&url, 7, PATIENCE).map(drop).boxed(),
+            client.time_to_live(&url, 7, PATIENCE).map(drop).boxed(),
+        ] {
+            let _started = (&mut request).now_or_never();
+            stalled.push(request);
+        }
+    }
+    assert_eq!(client.renew(&url, 7, PATIENCE).await.unwrap(), 60);
+    drop(stalled);
+    drain.cancel();
+    member.stop().await;
 }
