@@ -2,11 +2,12 @@
 //!
 //! If another member gets such a request from a client, it sends a request to the leader's peer port, as in
 //! etcd: `/leases` with an `etcdserverpb.LeaseKeepAliveRequest`, or `/leases/internal` with a
-//! `leasepb.LeaseInternalRequest`.
+//! `leasepb.LeaseInternalRequest`. Members of this server can also send many renewals to `/leases/batch`.
 //!
 //! # Source
 //! etcd `server/lease/leasehttp/http.go`.
 
+mod batch;
 mod client;
 mod outgoing;
 mod serve;
@@ -19,8 +20,10 @@ pub use serve::lease_routes;
 
 const RENEW: &str = "/leases";
 const INTERNAL: &str = "/leases/internal";
+const BATCH: &str = "/leases/batch";
+const BYTES: &str = "application/octet-stream";
 const PROTOBUF: &str = "application/protobuf";
-/// The maximum size of a request. It has only a lease id and a flag.
+/// The maximum size of a request. It has only lease ids and a flag.
 const QUESTION_LIMIT: usize = 64 << 10;
 /// The maximum size of a response. Members of this server do not request the keys of a lease, because they know them.
 const ANSWER_LIMIT: usize = 64 << 10;
@@ -33,6 +36,9 @@ pub trait LeaseNode: Send + Sync + 'static {
     /// # Errors
     /// If the lease was not renewed.
     async fn renew(&self, id: i64) -> Result<i64, LeaseRefusal>;
+
+    /// Like [`LeaseNode::renew`], but returns `None` if the renewal would fail or wait for other members.
+    async fn try_renew(&self, id: i64) -> Option<i64>;
 
     /// Returns the remaining time of a lease, and its keys if `keys` is set. Members of Go's etcd request them. Must
     /// have its own time limit.

@@ -14,8 +14,14 @@ use crate::replica::ServerReplica;
 
 impl ServerReplica {
     pub(crate) async fn renew_there(&self, urls: &[String], id: i64) -> Result<i64, Refusal> {
+        let (leases, patience) = (self.leases(), self.0.options.request_timeout);
         for url in urls {
-            match self.leases().client.renew(url, id, self.0.options.request_timeout).await {
+            // Without the gate, each renewal waits for a quorum, so the leader cannot renew a batch.
+            let renewed = match leases.options.fast_keep_alive {
+                true => leases.client.renew(url, id, patience).await,
+                false => leases.client.renew_alone(url, id, patience).await,
+            };
+            match renewed {
                 Ok(ttl) => return Ok(ttl),
                 Err(error) => check_final(url, &error)?,
             }
@@ -53,13 +59,17 @@ fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), Refusal> {
 #[async_trait]
 impl LeaseNode for ServerReplica {
     async fn renew(&self, id: i64) -> Result<i64, LeaseRefusal> {
-        reach_async(Place::BeforeServeHTTPLeaseRenew).await;
-        if let Some(ttl) = self.renew_at_once(id).await {
+        if let Some(ttl) = self.try_renew(id).await {
             return Ok(ttl);
         }
         // Boxed, because it is rare and large.
         let renewed = Box::pin(timeout(self.0.options.request_timeout, self.renew_here(id))).await;
         renewed.unwrap_or(Err(Refusal::Behind)).map_err(LeaseRefusal::from)
+    }
+
+    async fn try_renew(&self, id: i64) -> Option<i64> {
+        reach_async(Place::BeforeServeHTTPLeaseRenew).await;
+        self.renew_at_once(id).await
     }
 
     async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaseRefusal> {

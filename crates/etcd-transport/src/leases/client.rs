@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::thread::{self, ThreadId};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use etcd_proto::etcdserverpb::{
@@ -15,11 +15,14 @@ use http::header::CONTENT_TYPE;
 use http::{HeaderValue, Method, StatusCode};
 use http_body_util::Full;
 use parking_lot::Mutex;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::task::yield_now;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
+use tracing::debug;
 
-use super::{ANSWER_LIMIT, INTERNAL, LeaseRefusal, PROTOBUF, RENEW};
+use super::batch::{self, Batches};
+use super::{ANSWER_LIMIT, BATCH, BYTES, INTERNAL, LeaseRefusal, PROTOBUF, RENEW};
 use crate::Transport;
 use crate::exchange::{Exchange, ExchangeError, request};
 use crate::shared::Shared;
@@ -35,6 +38,7 @@ pub struct LeaseClient(Arc<Inner>);
 struct Inner {
     shared: Arc<Shared>,
     permits: Semaphore,
+    batches: Batches,
     /// Idle connections of each thread. A connection is only reused on the thread whose runtime it belongs
     /// to, which avoids wake-ups of other threads. There are at most [`QUESTIONS`] on each thread.
     idle: Mutex<HashMap<ThreadId, Vec<IdleConnection>>>,
@@ -68,6 +72,7 @@ impl Transport {
         LeaseClient(Arc::new(Inner {
             shared: Arc::clone(&self.inner.shared),
             permits: Semaphore::new(QUESTIONS),
+            batches: Batches::new(),
             idle: Mutex::default(),
         }))
     }
@@ -79,6 +84,51 @@ impl LeaseClient {
     /// # Errors
     /// If there was no valid response. The lease may be renewed nevertheless.
     pub async fn renew(&self, url: &str, id: i64, patience: Duration) -> Result<i64, LeaseRequestError> {
+        let began = Instant::now();
+        let (sender, ttl) = oneshot::channel();
+        if let Some(permit) = self.0.batches.add(url, (id, sender)) {
+            tokio::spawn(self.clone().send_batch(url.to_owned(), patience, permit));
+        }
+        let in_batch = timeout(patience, ttl).await.map_err(|_| failed(&ExchangeError::Timeout))?;
+        match in_batch {
+            Ok(ttl) => Ok(ttl),
+            Err(_not_renewed) => self.renew_alone(url, id, patience.saturating_sub(began.elapsed())).await,
+        }
+    }
+
+    async fn send_batch(self, url: String, patience: Duration, _permit: OwnedSemaphorePermit) {
+        // The other tasks that are ready add their renewals first.
+        yield_now().await;
+        let renewals = self.0.batches.take(&url);
+        if renewals.len() < 2 {
+            return;
+        }
+        let ids = batch::encode(renewals.iter().map(|(id, _)| *id));
+        // If this connection hangs, the single requests still have most of the time.
+        let ttls = match timeout(patience / 4, self.exchange(&url, BATCH, ids)).await {
+            Ok(Ok(body)) => batch::decode(&body).filter(|ttls| ttls.len() == renewals.len()),
+            // The single requests report the error, unless only this route is missing.
+            Ok(Err(_)) | Err(_) => None,
+        };
+        let Some(ttls) = ttls else {
+            debug!(url, "the leader did not renew a batch of leases; sending them one by one");
+            return self.0.batches.pause();
+        };
+        for ((_, sender), ttl) in renewals.into_iter().zip(ttls).filter(|(_, ttl)| *ttl > 0) {
+            let _caller_is_gone = sender.send(ttl);
+        }
+    }
+
+    /// Like [`LeaseClient::renew`], but the renewal is never part of a batch.
+    ///
+    /// # Errors
+    /// The errors of [`LeaseClient::renew`].
+    pub async fn renew_alone(
+        &self,
+        url: &str,
+        id: i64,
+        patience: Duration,
+    ) -> Result<i64, LeaseRequestError> {
         let question = LeaseKeepAliveRequest { id }.encode_to_vec();
         let answer: LeaseKeepAliveResponse = self.ask(url, RENEW, question.into(), patience).await?;
         if answer.id != id {
@@ -154,7 +204,8 @@ impl LeaseClient {
         question: Bytes,
     ) -> Result<Bytes, AskError> {
         let mut request = request(&self.0.shared, Method::POST, url, path, Full::new(question));
-        request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(PROTOBUF));
+        let content_type = if path == BATCH { BYTES } else { PROTOBUF };
+        request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
         let (head, body) = connection.send(request).await.map_err(AskError::Connection)?.into_parts();
         let body = connection.read(body, ANSWER_LIMIT).await.map_err(AskError::Connection)?;
         if connection.is_open() {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use axum::routing::any;
 use bytes::Bytes;
 use etcd_http::FairLimit;
@@ -18,19 +18,25 @@ use http::{HeaderValue, Method, StatusCode};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use tokio::time::timeout;
 
-use super::{INTERNAL, LeaseNode, LeaseRefusal, PROTOBUF, QUESTION_LIMIT, RENEW, outgoing};
+use super::{
+    BATCH, BYTES, INTERNAL, LeaseNode, LeaseRefusal, PROTOBUF, QUESTION_LIMIT, RENEW, batch, outgoing,
+};
 use crate::handlers::{address, error};
 
 /// The time limit for receiving a request.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// Returns the routes `/leases` and `/leases/internal`. Merge them with [`crate::Transport::router`].
+/// Returns the routes `/leases`, `/leases/batch` and `/leases/internal`. Merge them with [`crate::Transport::router`].
 ///
 /// # Source
 /// etcd `server/lease/leasehttp/http.go`.
 pub fn lease_routes(node: Arc<dyn LeaseNode>) -> Router {
     let leases = Leases { node, answers: outgoing::limit() };
-    Router::new().route(RENEW, any(renew)).route(INTERNAL, any(time_to_live)).with_state(leases)
+    Router::new()
+        .route(RENEW, any(renew))
+        .route(BATCH, any(renew_batch))
+        .route(INTERNAL, any(time_to_live))
+        .with_state(leases)
 }
 
 #[derive(Clone)]
@@ -41,7 +47,7 @@ struct Leases {
 }
 
 async fn renew(State(Leases { node, .. }): State<Leases>, request: Request) -> Response {
-    let question = match question::<LeaseKeepAliveRequest>(request).await {
+    let question = match read(request, |body| LeaseKeepAliveRequest::decode(body).ok()).await {
         Ok(question) => question,
         Err(refused) => return *refused,
     };
@@ -51,9 +57,21 @@ async fn renew(State(Leases { node, .. }): State<Leases>, request: Request) -> R
     }
 }
 
+async fn renew_batch(State(Leases { node, .. }): State<Leases>, request: Request) -> Response {
+    let ids = match read(request, |body| batch::decode(&body)).await {
+        Ok(ids) => ids,
+        Err(refused) => return *refused,
+    };
+    let mut ttls = Vec::with_capacity(ids.len());
+    for id in ids {
+        ttls.push(node.try_renew(id).await.unwrap_or(0));
+    }
+    ([(CONTENT_TYPE, BYTES)], batch::encode(ttls)).into_response()
+}
+
 async fn time_to_live(State(Leases { node, answers }): State<Leases>, request: Request) -> Response {
     let share = answers.begin(address(&request));
-    let question = match question::<LeaseInternalRequest>(request).await {
+    let question = match read(request, |body| LeaseInternalRequest::decode(body).ok()).await {
         Ok(question) => question.lease_time_to_live_request.unwrap_or_default(),
         Err(refused) => return *refused,
     };
@@ -71,7 +89,8 @@ async fn time_to_live(State(Leases { node, answers }): State<Leases>, request: R
     }
 }
 
-async fn question<M: Message + Default>(request: Request) -> Result<M, Box<Response>> {
+/// Reads the body of a request. `decode` returns `None` if it is invalid.
+async fn read<M>(request: Request, decode: fn(Bytes) -> Option<M>) -> Result<M, Box<Response>> {
     let refused = |status, sentence| Box::new(error(status, sentence));
     if request.method() != Method::POST {
         return Err(refused(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed"));
@@ -85,7 +104,7 @@ async fn question<M: Message + Default>(request: Request) -> Result<M, Box<Respo
             Ok(Err(_)) => return Err(refused(StatusCode::BAD_REQUEST, "error reading body")),
             Err(_) => return Err(refused(StatusCode::REQUEST_TIMEOUT, "error reading body")),
         };
-    M::decode(body).map_err(|_| refused(StatusCode::BAD_REQUEST, "error unmarshalling request"))
+    decode(body).ok_or_else(|| refused(StatusCode::BAD_REQUEST, "error unmarshalling request"))
 }
 
 fn answer(message: &impl Message) -> Response {

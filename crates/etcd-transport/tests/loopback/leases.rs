@@ -2,15 +2,21 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use axum::Router;
+use axum::routing::post;
 use etcd_http::{Routes, Workers, serve};
-use etcd_proto::etcdserverpb::{LeaseKeepAliveRequest, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse};
+use etcd_proto::etcdserverpb::{
+    LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
+};
 use etcd_proto::leasepb::LeaseInternalRequest;
 use etcd_proto::prost::Message as _;
 use etcd_transport::{LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes, port_options};
 use futures_util::FutureExt as _;
+use futures_util::future::join_all;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
@@ -19,7 +25,7 @@ use crate::support::{TestMember, silent};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// Knows the lease 7, and returns errors for all other ids.
+/// Knows the lease 7, which needs a request of its own. Renews leases from 100 on only in batches, with the id as TTL.
 struct Book;
 
 fn refusal(id: i64) -> LeaseRefusal {
@@ -36,6 +42,10 @@ impl LeaseNode for Book {
         if id == 7 { Ok(60) } else { Err(refusal(id)) }
     }
 
+    async fn try_renew(&self, id: i64) -> Option<i64> {
+        (id >= 100).then_some(id)
+    }
+
     async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaseRefusal> {
         if id != 7 {
             return Err(refusal(id));
@@ -46,9 +56,13 @@ impl LeaseNode for Book {
 }
 
 async fn leader(drain: &CancellationToken, port: etcd_http::Options) -> SocketAddr {
+    listen(lease_routes(Arc::new(Book)), drain, port).await
+}
+
+async fn listen(routes: Router, drain: &CancellationToken, port: etcd_http::Options) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let (routes, end) = (Routes(lease_routes(Arc::new(Book))), drain.clone());
+    let (routes, end) = (Routes(routes), drain.clone());
     tokio::spawn(async move { serve(listener, routes, port, &Workers::default(), end).await });
     address
 }
@@ -123,6 +137,8 @@ async fn responses_are_those_of_etcd() {
         ("POST /leases", vec![0xff], 400, "error unmarshalling request\n"),
         ("POST /leases/internal", vec![0xff], 400, "error unmarshalling request\n"),
         ("POST /leases", vec![0; 70 << 10], 413, "request body too large\n"),
+        ("POST /leases/batch", vec![0; 9], 400, "error unmarshalling request\n"),
+        ("POST /leases/batch", vec![0; 8 * 1025], 400, "error unmarshalling request\n"),
         ("POST /leases", renew(1), 404, "lease not found\n"),
         ("POST /leases", renew(8), 400, "not a primary lessor\n"),
         ("POST /leases", renew(9), 408, "waiting for node to catch up its applied index has timed out\n"),
@@ -163,6 +179,47 @@ async fn requests_that_are_not_polled_do_not_block_others() {
     }
     assert_eq!(client.renew(&url, 7, PATIENCE).await.unwrap(), 60);
     drop(stalled);
+    drain.cancel();
+    member.stop().await;
+}
+
+#[tokio::test]
+async fn renewals_that_arrive_together_share_a_request() {
+    let drain = CancellationToken::new();
+    let url = format!("http://{}", leader(&drain, port_options()).await);
+    let member = TestMember::start(1).await;
+    let client = member.transport.lease_client();
+    let renewed = join_all([101, 7, 1, 102, 101].map(|id| client.renew(&url, id, PATIENCE))).await;
+    let renewed: Vec<_> = renewed.into_iter().map(|ttl| ttl.map_err(|error| error.to_string())).collect();
+    assert_eq!(renewed, [Ok(101), Ok(60), Err("lease not found".to_owned()), Ok(102), Ok(101)]);
+    drain.cancel();
+    member.stop().await;
+}
+
+#[tokio::test]
+async fn a_leader_without_batches_gets_single_requests() {
+    let drain = CancellationToken::new();
+    let member = TestMember::start(1).await;
+    // The response of Go's etcd, and a response with too few TTLs.
+    for response in
+        [(http::StatusCode::NOT_FOUND, "404 page not found\n"), (http::StatusCode::OK, "12345678")]
+    {
+        let batches = Arc::new(AtomicUsize::new(0));
+        let counted = Arc::clone(&batches);
+        let single = async || LeaseKeepAliveResponse { header: None, id: 7, ttl: 60 }.encode_to_vec();
+        let routes = Router::new().route("/leases", post(single)).fallback(move || {
+            counted.fetch_add(1, Ordering::Relaxed);
+            std::future::ready(response)
+        });
+        let url = format!("http://{}", listen(routes, &drain, port_options()).await);
+        let client = member.transport.lease_client();
+        for _ in 0..2 {
+            for ttl in join_all([7; 3].map(|id| client.renew(&url, id, PATIENCE))).await {
+                assert_eq!(ttl.unwrap(), 60);
+            }
+        }
+        assert_eq!(batches.load(Ordering::Relaxed), 1);
+    }
     drain.cancel();
     member.stop().await;
 }
