@@ -201,7 +201,12 @@ fn changes_data(request: &Request) -> bool {
         | Request::LeaseGrant(_)
         | Request::LeaseRevoke(_) => true,
         Request::V2(request) => v2::effect(request) != v2::Effect::None,
-        _ => false,
+        Request::LeaseCheckpoint(_)
+        | Request::Alarm(_)
+        | Request::Auth(_)
+        | Request::ClusterVersionSet(_)
+        | Request::ClusterMemberAttrSet(_)
+        | Request::DowngradeInfoSet(_) => false,
     }
 }
 
@@ -212,7 +217,15 @@ impl Request {
             Self::Put(_) | Self::LeaseGrant(_) => true,
             Self::Txn(txn) => has_put(txn),
             Self::V2(request) => v2::effect(request) == v2::Effect::TakesSpace,
-            _ => false,
+            Self::DeleteRange(_)
+            | Self::Compaction(_)
+            | Self::LeaseRevoke(_)
+            | Self::LeaseCheckpoint(_)
+            | Self::Alarm(_)
+            | Self::Auth(_)
+            | Self::ClusterVersionSet(_)
+            | Self::ClusterMemberAttrSet(_)
+            | Self::DowngradeInfoSet(_) => false,
         }
     }
 }

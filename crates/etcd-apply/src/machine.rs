@@ -233,7 +233,13 @@ impl Machine {
                 Ok(Response::Done)
             }
             Request::V2(request) => self.v2.apply(request, &self.cluster, txn.batch()),
-            request => apply_keys(&mut txn, &mut self.leases, request),
+            request @ (Request::Put(_)
+            | Request::DeleteRange(_)
+            | Request::Txn(_)
+            | Request::Compaction(_)
+            | Request::LeaseGrant(_)
+            | Request::LeaseRevoke(_)
+            | Request::LeaseCheckpoint(_)) => apply_keys(&mut txn, &mut self.leases, request),
         };
         if outcome.is_err()
             && !is_refused

@@ -91,6 +91,7 @@ fn cost(request: &Request) -> u64 {
         Request::Txn(txn) => cost_of_txn(txn),
         Request::LeaseGrant(_) => LEASE_OVERHEAD,
         Request::V2(v2) if request.needs_space() => PUT_OVERHEAD + v2.path.len() as u64 + v2.val.len() as u64,
+        _ if request.needs_space() => PUT_OVERHEAD,
         _ => 0,
     }
 }
