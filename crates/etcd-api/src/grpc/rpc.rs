@@ -26,7 +26,7 @@ use crate::watch::watch;
 
 macro_rules! rpcs {
     ($($service:literal {
-        $($name:ident $(($method:literal))? $kind:ident $access:ident $handler:path [$($json:literal)*];)*
+        $($name:ident $(($method:literal))? $kind:ident $access:ident $label:tt $handler:path [$($json:literal)*];)*
     })*) => {
         /// A call of the API.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +56,13 @@ macro_rules! rpcs {
             pub(crate) const fn labels(self) -> [&'static str; 3] {
                 match self {
                     $($(Self::$name => [stringify!($kind), $service, method!($name $($method)?)],)*)*
+                }
+            }
+
+            /// Returns the label `type` in `etcd_server_request_duration_seconds`, if the call is measured there.
+            pub(crate) const fn duration_label(self) -> Option<&'static str> {
+                match self {
+                    $($(Self::$name => optional!($label),)*)*
                 }
             }
 
@@ -105,6 +112,16 @@ macro_rules! method {
     };
 }
 
+/// A dash means no value.
+macro_rules! optional {
+    (-) => {
+        None
+    };
+    ($value:literal) => {
+        Some($value)
+    };
+}
+
 /// Other types do not compile.
 macro_rules! is_stream {
     (unary) => {
@@ -118,7 +135,8 @@ macro_rules! is_stream {
     };
 }
 
-// Each row contains the name, the type, the access level, the function, and the paths of the JSON gateway.
+// Each row contains the name, the type, the access level, the label in the metric of request durations, the function,
+// and the paths of the JSON gateway.
 //
 // The function of most unary calls is `answer` with the type of the request, which implements `Unary`. If a call has
 // another name in the `.proto` file, this name is in parentheses.
@@ -126,90 +144,91 @@ macro_rules! is_stream {
 // # Source
 // Permissions: etcd `server/etcdserver/v3_server.go`, `server/etcdserver/api/v3rpc/maintenance.go` and
 // `server/etcdserver/apply/auth.go`. JSON paths: etcd `api/etcdserverpb/rpc.proto`; those below `/v3/kv/lease` are older names.
+// Labels: etcd `server/etcdserver/v3_server.go` getRequestType.
 rpcs! {
     "etcdserverpb.KV" {
         // The required permissions depend on the keys.
-        Range        unary          ByRequest  answer_range                  ["/v3/kv/range"];
-        RangeStream  server_stream  ByRequest  answer_stream::<RangeStream>  [];
-        Put          unary          ByRequest  answer::<PutRequest>          ["/v3/kv/put"];
-        DeleteRange  unary          ByRequest  answer::<DeleteRangeRequest>  ["/v3/kv/deleterange"];
-        Txn          unary          ByRequest  answer::<TxnRequest>          ["/v3/kv/txn"];
-        Compact      unary          Admin      answer::<CompactionRequest>   ["/v3/kv/compaction"];
+        Range        unary          ByRequest  "Range"        answer_range                  ["/v3/kv/range"];
+        RangeStream  server_stream  ByRequest  -              answer_stream::<RangeStream>  [];
+        Put          unary          ByRequest  "Put"          answer::<PutRequest>          ["/v3/kv/put"];
+        DeleteRange  unary          ByRequest  "DeleteRange"  answer::<DeleteRangeRequest>  ["/v3/kv/deleterange"];
+        Txn          unary          ByRequest  "Txn"          answer::<TxnRequest>          ["/v3/kv/txn"];
+        Compact      unary          Admin      "Compaction"   answer::<CompactionRequest>   ["/v3/kv/compaction"];
     }
 
     "etcdserverpb.Lease" {
         // The replica also checks the permissions for the keys of the lease.
-        LeaseGrant       unary        User  answer::<LeaseGrantRequest>       ["/v3/lease/grant"];
-        LeaseRevoke      unary        User  answer::<LeaseRevokeRequest>      ["/v3/lease/revoke" "/v3/kv/lease/revoke"];
-        LeaseKeepAlive   bidi_stream  User  keep_alive                        ["/v3/lease/keepalive"];
-        LeaseTimeToLive  unary        User  answer::<LeaseTimeToLiveRequest>  ["/v3/lease/timetolive" "/v3/kv/lease/timetolive"];
-        LeaseLeases      unary        User  answer::<LeaseLeasesRequest>      ["/v3/lease/leases" "/v3/kv/lease/leases"];
+        LeaseGrant       unary        User  "LeaseGrant"   answer::<LeaseGrantRequest>       ["/v3/lease/grant"];
+        LeaseRevoke      unary        User  "LeaseRevoke"  answer::<LeaseRevokeRequest>      ["/v3/lease/revoke" "/v3/kv/lease/revoke"];
+        LeaseKeepAlive   bidi_stream  User  -              keep_alive                        ["/v3/lease/keepalive"];
+        LeaseTimeToLive  unary        User  -              answer::<LeaseTimeToLiveRequest>  ["/v3/lease/timetolive" "/v3/kv/lease/timetolive"];
+        LeaseLeases      unary        User  -              answer::<LeaseLeasesRequest>      ["/v3/lease/leases" "/v3/kv/lease/leases"];
     }
 
     "etcdserverpb.Cluster" {
-        MemberAdd      unary  Admin      answer::<MemberAddRequest>      ["/v3/cluster/member/add"];
-        MemberRemove   unary  Admin      answer::<MemberRemoveRequest>   ["/v3/cluster/member/remove"];
-        MemberUpdate   unary  Admin      answer::<MemberUpdateRequest>   ["/v3/cluster/member/update"];
+        MemberAdd      unary  Admin      -  answer::<MemberAddRequest>      ["/v3/cluster/member/add"];
+        MemberRemove   unary  Admin      -  answer::<MemberRemoveRequest>   ["/v3/cluster/member/remove"];
+        MemberUpdate   unary  Admin      -  answer::<MemberUpdateRequest>   ["/v3/cluster/member/update"];
         // Checked after a read barrier, with the users at that time.
-        MemberList     unary  ByRequest  answer::<MemberListRequest>     ["/v3/cluster/member/list"];
-        MemberPromote  unary  Admin      answer::<MemberPromoteRequest>  ["/v3/cluster/member/promote"];
+        MemberList     unary  ByRequest  -  answer::<MemberListRequest>     ["/v3/cluster/member/list"];
+        MemberPromote  unary  Admin      -  answer::<MemberPromoteRequest>  ["/v3/cluster/member/promote"];
     }
 
     "etcdserverpb.Maintenance" {
         // Raising and clearing alarms needs the role `root`.
-        Alarm             unary          User   answer::<AlarmRequest>       ["/v3/maintenance/alarm"];
-        Status            unary          User   answer::<StatusRequest>      ["/v3/maintenance/status"];
-        Defragment        unary          Admin  answer::<DefragmentRequest>  ["/v3/maintenance/defragment"];
-        Hash              unary          Admin  answer::<HashRequest>        ["/v3/maintenance/hash"];
-        HashKv("HashKV")  unary          Admin  answer::<HashKvRequest>      ["/v3/maintenance/hashkv"];
-        Snapshot          server_stream  Admin  answer_stream::<Snapshot>    ["/v3/maintenance/snapshot"];
-        MoveLeader        unary          Admin  answer::<MoveLeaderRequest>  ["/v3/maintenance/transfer-leadership"];
-        Downgrade         unary          Admin  answer::<DowngradeRequest>   ["/v3/maintenance/downgrade"];
+        Alarm             unary          User   "Alarm"  answer::<AlarmRequest>       ["/v3/maintenance/alarm"];
+        Status            unary          User   -        answer::<StatusRequest>      ["/v3/maintenance/status"];
+        Defragment        unary          Admin  -        answer::<DefragmentRequest>  ["/v3/maintenance/defragment"];
+        Hash              unary          Admin  -        answer::<HashRequest>        ["/v3/maintenance/hash"];
+        HashKv("HashKV")  unary          Admin  -        answer::<HashKvRequest>      ["/v3/maintenance/hashkv"];
+        Snapshot          server_stream  Admin  -        answer_stream::<Snapshot>    ["/v3/maintenance/snapshot"];
+        MoveLeader        unary          Admin  -        answer::<MoveLeaderRequest>  ["/v3/maintenance/transfer-leadership"];
+        Downgrade         unary          Admin  -        answer::<DowngradeRequest>   ["/v3/maintenance/downgrade"];
     }
 
     "etcdserverpb.Watch" {
         // The permission is checked for each watcher.
-        Watch  bidi_stream  ByRequest  watch  ["/v3/watch"];
+        Watch  bidi_stream  ByRequest  -  watch  ["/v3/watch"];
     }
 
     "etcdserverpb.Auth" {
         // Changes are checked after a read barrier, and again when the entry is applied.
-        AuthEnable            unary  ByRequest  answer::<AuthEnableRequest>                ["/v3/auth/enable"];
-        AuthDisable           unary  ByRequest  answer::<AuthDisableRequest>               ["/v3/auth/disable"];
-        AuthStatus            unary  Open       answer::<AuthStatusRequest>                ["/v3/auth/status"];
-        Authenticate          unary  Open       answer::<AuthenticateRequest>              ["/v3/auth/authenticate"];
-        UserAdd               unary  ByRequest  answer::<AuthUserAddRequest>               ["/v3/auth/user/add"];
-        UserGet               unary  ByRequest  answer::<AuthUserGetRequest>               ["/v3/auth/user/get"];
-        UserList              unary  ByRequest  answer::<AuthUserListRequest>              ["/v3/auth/user/list"];
-        UserDelete            unary  ByRequest  answer::<AuthUserDeleteRequest>            ["/v3/auth/user/delete"];
-        UserChangePassword    unary  ByRequest  answer::<AuthUserChangePasswordRequest>    ["/v3/auth/user/changepw"];
-        UserGrantRole         unary  ByRequest  answer::<AuthUserGrantRoleRequest>         ["/v3/auth/user/grant"];
-        UserRevokeRole        unary  ByRequest  answer::<AuthUserRevokeRoleRequest>        ["/v3/auth/user/revoke"];
-        RoleAdd               unary  ByRequest  answer::<AuthRoleAddRequest>               ["/v3/auth/role/add"];
-        RoleGet               unary  ByRequest  answer::<AuthRoleGetRequest>               ["/v3/auth/role/get"];
-        RoleList              unary  ByRequest  answer::<AuthRoleListRequest>              ["/v3/auth/role/list"];
-        RoleDelete            unary  ByRequest  answer::<AuthRoleDeleteRequest>            ["/v3/auth/role/delete"];
-        RoleGrantPermission   unary  ByRequest  answer::<AuthRoleGrantPermissionRequest>   ["/v3/auth/role/grant"];
-        RoleRevokePermission  unary  ByRequest  answer::<AuthRoleRevokePermissionRequest>  ["/v3/auth/role/revoke"];
+        AuthEnable            unary  ByRequest  "AuthEnable"                answer::<AuthEnableRequest>                ["/v3/auth/enable"];
+        AuthDisable           unary  ByRequest  "AuthDisable"               answer::<AuthDisableRequest>               ["/v3/auth/disable"];
+        AuthStatus            unary  Open       "AuthStatus"                answer::<AuthStatusRequest>                ["/v3/auth/status"];
+        Authenticate          unary  Open       "Authenticate"              answer::<AuthenticateRequest>              ["/v3/auth/authenticate"];
+        UserAdd               unary  ByRequest  "AuthUserAdd"               answer::<AuthUserAddRequest>               ["/v3/auth/user/add"];
+        UserGet               unary  ByRequest  "AuthUserGet"               answer::<AuthUserGetRequest>               ["/v3/auth/user/get"];
+        UserList              unary  ByRequest  "AuthUserList"              answer::<AuthUserListRequest>              ["/v3/auth/user/list"];
+        UserDelete            unary  ByRequest  "AuthUserDelete"            answer::<AuthUserDeleteRequest>            ["/v3/auth/user/delete"];
+        UserChangePassword    unary  ByRequest  "AuthUserChangePassword"    answer::<AuthUserChangePasswordRequest>    ["/v3/auth/user/changepw"];
+        UserGrantRole         unary  ByRequest  "AuthUserGrantRole"         answer::<AuthUserGrantRoleRequest>         ["/v3/auth/user/grant"];
+        UserRevokeRole        unary  ByRequest  "AuthUserRevokeRole"        answer::<AuthUserRevokeRoleRequest>        ["/v3/auth/user/revoke"];
+        RoleAdd               unary  ByRequest  "AuthRoleAdd"               answer::<AuthRoleAddRequest>               ["/v3/auth/role/add"];
+        RoleGet               unary  ByRequest  "AuthRoleGet"               answer::<AuthRoleGetRequest>               ["/v3/auth/role/get"];
+        RoleList              unary  ByRequest  "AuthRoleList"              answer::<AuthRoleListRequest>              ["/v3/auth/role/list"];
+        RoleDelete            unary  ByRequest  "AuthRoleDelete"            answer::<AuthRoleDeleteRequest>            ["/v3/auth/role/delete"];
+        RoleGrantPermission   unary  ByRequest  "AuthRoleGrantPermission"   answer::<AuthRoleGrantPermissionRequest>   ["/v3/auth/role/grant"];
+        RoleRevokePermission  unary  ByRequest  "AuthRoleRevokePermission"  answer::<AuthRoleRevokePermissionRequest>  ["/v3/auth/role/revoke"];
     }
 
     "v3lockpb.Lock" {
         // These calls consist of reads, transactions and deletes, which are checked separately.
-        Lock    unary  ByRequest  answer::<LockRequest>    ["/v3/lock/lock"];
-        Unlock  unary  ByRequest  answer::<UnlockRequest>  ["/v3/lock/unlock"];
+        Lock    unary  ByRequest  -  answer::<LockRequest>    ["/v3/lock/lock"];
+        Unlock  unary  ByRequest  -  answer::<UnlockRequest>  ["/v3/lock/unlock"];
     }
 
     "v3electionpb.Election" {
-        Campaign  unary          ByRequest  answer::<CampaignRequest>  ["/v3/election/campaign"];
-        Proclaim  unary          ByRequest  answer::<ProclaimRequest>  ["/v3/election/proclaim"];
-        Leader    unary          ByRequest  answer::<LeaderRequest>    ["/v3/election/leader"];
-        Observe   server_stream  ByRequest  observe                    ["/v3/election/observe"];
-        Resign    unary          ByRequest  answer::<ResignRequest>    ["/v3/election/resign"];
+        Campaign  unary          ByRequest  -  answer::<CampaignRequest>  ["/v3/election/campaign"];
+        Proclaim  unary          ByRequest  -  answer::<ProclaimRequest>  ["/v3/election/proclaim"];
+        Leader    unary          ByRequest  -  answer::<LeaderRequest>    ["/v3/election/leader"];
+        Observe   server_stream  ByRequest  -  observe                    ["/v3/election/observe"];
+        Resign    unary          ByRequest  -  answer::<ResignRequest>    ["/v3/election/resign"];
     }
 
     "grpc.health.v1.Health" {
-        HealthCheck("Check")  unary          Open  health  [];
-        HealthWatch("Watch")  server_stream  Open  health  [];
+        HealthCheck("Check")  unary          Open  -  health  [];
+        HealthWatch("Watch")  server_stream  Open  -  health  [];
     }
 }
 

@@ -33,7 +33,7 @@ impl RequestKind {
 
 impl Default for Requests {
     fn default() -> Self {
-        let by_call = Rpc::ALL.iter().map(|rpc| name(*rpc).map(RequestKind::new)).collect();
+        let by_call = Rpc::ALL.iter().map(|rpc| rpc.duration_label().map(RequestKind::new)).collect();
         Self { by_call, read_only: RequestKind::new("ReadonlyTxn") }
     }
 }
@@ -47,39 +47,6 @@ impl Requests {
             times.observe(took);
         }
     }
-}
-
-/// # Source
-/// etcd `server/etcdserver/v3_server.go`, getRequestType and the callers of requestDurationSec.
-const fn name(rpc: Rpc) -> Option<&'static str> {
-    Some(match rpc {
-        Rpc::Range => "Range",
-        Rpc::Put => "Put",
-        Rpc::DeleteRange => "DeleteRange",
-        Rpc::Txn => "Txn",
-        Rpc::Compact => "Compaction",
-        Rpc::LeaseGrant => "LeaseGrant",
-        Rpc::LeaseRevoke => "LeaseRevoke",
-        Rpc::Alarm => "Alarm",
-        Rpc::Authenticate => "Authenticate",
-        Rpc::AuthEnable => "AuthEnable",
-        Rpc::AuthDisable => "AuthDisable",
-        Rpc::AuthStatus => "AuthStatus",
-        Rpc::UserAdd => "AuthUserAdd",
-        Rpc::UserGet => "AuthUserGet",
-        Rpc::UserList => "AuthUserList",
-        Rpc::UserDelete => "AuthUserDelete",
-        Rpc::UserChangePassword => "AuthUserChangePassword",
-        Rpc::UserGrantRole => "AuthUserGrantRole",
-        Rpc::UserRevokeRole => "AuthUserRevokeRole",
-        Rpc::RoleAdd => "AuthRoleAdd",
-        Rpc::RoleGet => "AuthRoleGet",
-        Rpc::RoleList => "AuthRoleList",
-        Rpc::RoleDelete => "AuthRoleDelete",
-        Rpc::RoleGrantPermission => "AuthRoleGrantPermission",
-        Rpc::RoleRevokePermission => "AuthRoleRevokePermission",
-        _ => return None,
-    })
 }
 
 impl Collector for Requests {
