@@ -34,10 +34,19 @@ fn fields(message: &Message) -> Vec<&str> {
     own.chain(within.flatten()).collect()
 }
 
+/// Returns the JSON paths in the row of a call in the server's table of calls.
+fn json_paths<'a>(table: &'a str, path: &str) -> Vec<&'a str> {
+    let (service, method) = path.split_once('/').expect("a service and a method");
+    let (_, rows) = table.split_once(&format!("\"{service}\" {{")).expect("the service is in the table");
+    let is_name = |word: &str| word == method || word.ends_with(&format!("(\"{method}\")"));
+    let row = rows.lines().find(|row| row.split_whitespace().next().is_some_and(is_name));
+    row.expect("the call is in the table").split('"').filter(|text| text.starts_with('/')).collect()
+}
+
 #[test]
 fn every_call_has_a_row_with_all_its_fields_and_paths() {
     let document = read("docs/api.md");
-    let (rows, gateway) = (rows(&document), read("crates/etcd-api/src/gateway.rs"));
+    let (rows, table) = (rows(&document), read("crates/etcd-api/src/grpc/rpc.rs"));
     for method in METHODS {
         let path = method.path.trim_start_matches('/');
         let row =
@@ -46,10 +55,7 @@ fn every_call_has_a_row_with_all_its_fields_and_paths() {
         for field in fields(method.request) {
             assert!(listed.contains(&field), "{path}: the field {field} is missing");
         }
-        for line in gateway.lines().filter(|line| line.contains(&format!("\"{}\"", method.path))) {
-            let route = line.split('"').nth(1).expect("a path");
-            assert!(json.contains(&route), "{path}: the path {route} is missing");
-        }
+        assert_eq!(json, json_paths(&table, path), "{path}");
         assert!(!row[3].is_empty(), "{path}: the row has no test, and does not say that the call is missing");
     }
 }
