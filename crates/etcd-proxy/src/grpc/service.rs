@@ -46,6 +46,9 @@ const MAX_REQUESTS: usize = 256 << 20;
 /// A client that has sent nothing for this time can lose its memory to another one.
 const STALL: Duration = Duration::from_secs(1);
 
+const SERVICES_WITH_KEYS: [&str; 4] =
+    ["/etcdserverpb.KV/", "/etcdserverpb.Watch/", "/v3lockpb.Lock/", "/v3electionpb.Election/"];
+
 /// The options of the calls.
 #[derive(Debug, Clone)]
 pub(super) struct CallOptions {
@@ -154,6 +157,10 @@ impl Proxy {
                 self.convert::<LeaderRequest, LeaderResponse>(call).await
             }
             "/v3electionpb.Election/Resign" => self.convert::<ResignRequest, ResignResponse>(call).await,
+            // A newer member may have more calls. Their keys would be outside of the namespace.
+            path if SERVICES_WITH_KEYS.iter().any(|service| path.starts_with(service)) => {
+                Err(Status::unimplemented("the gRPC proxy does not support this call in a namespace"))
+            }
             _ => self.forward(call).await,
         }
     }

@@ -252,6 +252,21 @@ fn serializable_ranges_are_cached() {
 }
 
 #[test]
+fn unknown_calls_with_keys_do_not_leave_a_namespace() {
+    let cluster = start(cluster(1));
+    let proxy = proxy(&cluster, &["--namespace=team/"]);
+    runtime().block_on(async {
+        let channel = tonic::transport::Endpoint::new(proxy.url()).unwrap().connect().await.unwrap();
+        let mut client = tonic::client::Grpc::new(channel);
+        client.ready().await.unwrap();
+        let (path, codec) =
+            ("/etcdserverpb.KV/New".parse().unwrap(), tonic_prost::ProstCodec::<(), ()>::default());
+        let refused = client.unary(tonic::Request::new(()), path, codec).await.unwrap_err();
+        assert!(refused.message().ends_with("in a namespace"), "{refused}");
+    });
+}
+
+#[test]
 fn a_namespace_hides_all_other_keys() {
     let cluster = start(cluster(1));
     let proxy = proxy(&cluster, &["--namespace=team/"]);
