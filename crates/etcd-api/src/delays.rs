@@ -17,7 +17,7 @@ tokio::task_local! {
 /// checks and on encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Delays {
-    /// Until a linearizable read knew that this member is up to date.
+    /// Until a linearizable read knew that this member is up to date, or until the leader answered about a lease.
     pub confirm: Delay,
     /// Until a majority of the members had the entry in their synced logs.
     pub log: Delay,
@@ -25,6 +25,37 @@ pub struct Delays {
     pub queued: Delay,
     /// Until the entry was applied, and its waiter ran.
     pub apply: Delay,
+    /// The step that has begun and has not ended. Each report replaces it.
+    pub waiting_for: Option<Wait>,
+}
+
+/// A step in which a call waits for other members or other calls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wait {
+    /// A linearizable read waits until this member is up to date.
+    ReadIndex,
+    /// A write waits until its entry is committed and applied.
+    Proposal,
+    /// A request about a lease waits for the response of the leader.
+    Leader,
+    /// A large response waits until other large responses are sent.
+    Slot,
+}
+
+impl Wait {
+    /// Reports that the current call begins this step. The next [`Delays::report`] ends it.
+    pub fn begin(self) {
+        Delays { waiting_for: Some(self), ..Delays::default() }.report();
+    }
+
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::ReadIndex => "read index",
+            Self::Proposal => "proposal",
+            Self::Leader => "leader",
+            Self::Slot => "slot",
+        }
+    }
 }
 
 /// A duration in milliseconds, or nothing. It is small because each call contains several.
@@ -61,25 +92,37 @@ impl Delays {
                 log: self.log.or(known.log),
                 queued: self.queued.or(known.queued),
                 apply: self.apply.or(known.apply),
+                waiting_for: self.waiting_for,
             });
         });
     }
 
-    /// Runs a call, and returns the parts that were reported in it.
-    pub(crate) fn of<C: Future>(call: C) -> WithDelays<C> {
-        WithDelays { call: PRESENT.scope(Cell::default(), call) }
+    /// Runs a call, and returns the parts that were reported in it. If the call is dropped before its end,
+    /// `on_cancel` gets them.
+    pub(crate) fn of<C: Future, F: Fn(Self)>(call: C, on_cancel: F) -> WithDelays<C, F> {
+        WithDelays { call: PRESENT.scope(Cell::default(), call), on_cancel }
     }
 }
 
 pin_project! {
     /// A call and its parts. An `async` function would need the memory of the call twice.
-    pub(crate) struct WithDelays<C> {
+    pub(crate) struct WithDelays<C: Future, F: Fn(Delays)> {
         #[pin]
         call: TaskLocalFuture<Cell<Delays>, C>,
+        on_cancel: F,
+    }
+
+    impl<C: Future, F: Fn(Delays)> PinnedDrop for WithDelays<C, F> {
+        fn drop(this: Pin<&mut Self>) {
+            let this = this.project();
+            if let Some(delays) = this.call.take_value() {
+                (this.on_cancel)(delays.get());
+            }
+        }
     }
 }
 
-impl<C: Future> Future for WithDelays<C> {
+impl<C: Future, F: Fn(Delays)> Future for WithDelays<C, F> {
     type Output = (C::Output, Delays);
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
@@ -96,14 +139,19 @@ mod tests {
     #[tokio::test]
     async fn parts_belong_to_the_call_that_reports_them() {
         let (second, nothing) = (Delay::from(Duration::from_secs(1)), Delay::from(Duration::ZERO));
-        let slow = Delays::of(async {
-            Delays { confirm: second, ..Delays::default() }.report();
-            tokio::task::yield_now().await;
-            Delays { log: second, apply: nothing, ..Delays::default() }.report();
-        });
-        let quick = Delays::of(async { Delays { log: nothing, ..Delays::default() }.report() });
+        let never = |_| panic!("a complete call is not cancelled");
+        let slow = Delays::of(
+            async {
+                Wait::ReadIndex.begin();
+                Delays { confirm: second, ..Delays::default() }.report();
+                tokio::task::yield_now().await;
+                Delays { log: second, apply: nothing, ..Delays::default() }.report();
+            },
+            never,
+        );
+        let quick = Delays::of(async { Delays { log: nothing, ..Delays::default() }.report() }, never);
         let (((), slow), ((), quick)) = tokio::join!(slow, quick);
-        assert_eq!(slow, Delays { confirm: second, log: second, queued: Delay::default(), apply: nothing });
+        assert_eq!(slow, Delays { confirm: second, log: second, apply: nothing, ..Delays::default() });
         assert_eq!(quick, Delays { log: nothing, ..Delays::default() });
         Delays { log: second, ..Delays::default() }.report();
         assert_eq!((second.ms(), nothing.ms(), Delay::default().ms()), (Some(1000), Some(0), None));

@@ -57,7 +57,7 @@ pub mod fuzz;
 
 pub use api::{Api, Options, Surface};
 pub use auth::{Access, AccountChange, Caller, CommonName, Credentials};
-pub use delays::{Delay, Delays};
+pub use delays::{Delay, Delays, Wait};
 pub use error::Error;
 pub use replica::{
     Accounts, Answer, Deferred, IsWanted, KeyspaceHash, Maintenance, MemberView, MembersError, Membership,

@@ -173,10 +173,8 @@ impl SingleMessage {
     /// Reads and sends the range.
     pub(crate) fn send(&self, sink: &Sink) -> Result<(), Error> {
         let sent = send_whole(&*self.cursor, &self.header, sink);
-        let took = self.begun.count(&self.shared, sent.is_ok());
-        let (size, count) = sent?;
-        self.begun.log(&self.shared, took, count, size);
-        Ok(())
+        self.begun.record(&self.shared, sent.as_ref().copied().map_err(Error::code));
+        sent.map(drop)
     }
 }
 

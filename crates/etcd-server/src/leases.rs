@@ -8,9 +8,9 @@ mod peers;
 mod permit;
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use etcd_api::{Caller, Error};
+use etcd_api::{Caller, Delays, Error, Wait};
 use etcd_apply::{Request, Response};
 use etcd_consensus::Role;
 use etcd_failpoints::{Place, reach_async};
@@ -90,6 +90,8 @@ impl ServerReplica {
 
     /// Returns the remaining time of a lease, which only the leader knows. The response has no keys.
     pub(crate) async fn time_to_live(&self, id: i64) -> Result<LeaseTimeToLiveResponse, Error> {
+        let began = Instant::now();
+        Wait::Leader.begin();
         let ask = async {
             loop {
                 let outcome = match self.leader() {
@@ -113,7 +115,11 @@ impl ServerReplica {
         };
         // Boxed, because the future of a request to another member is large, and would increase the size of all
         // calls.
-        Box::pin(self.within_request_time(ask)).await
+        let found = Box::pin(self.within_request_time(ask)).await;
+        if matches!(found, Ok(_) | Err(Error::LeaseNotFound)) {
+            Delays { confirm: began.elapsed().into(), ..Delays::default() }.report();
+        }
+        found
     }
 
     /// Revokes an expired lease. Only the leader of `term` can do this: after a new election, the new leader may have

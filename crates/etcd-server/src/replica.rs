@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use etcd_api::{
-    Answer, Caller, Delays, Error, KeyspaceHash, MemberView, RangeCursor, Replica, ReplicaStatus,
+    Answer, Caller, Delays, Error, KeyspaceHash, MemberView, RangeCursor, Replica, ReplicaStatus, Wait,
 };
 use etcd_apply::{
     AlarmState, ClusterState, DowngradeState, Request, Response, has_ranges, leaves_out_ranges,
@@ -168,6 +168,7 @@ impl ServerReplica {
     pub(crate) async fn barrier(&self, serializable: bool) -> Result<(), Error> {
         if !serializable {
             let began = Instant::now();
+            Wait::ReadIndex.begin();
             match timeout(self.0.options.request_timeout, in_batch(self.0.raft.read_index())).await {
                 Ok(Ok(_index)) => Delays { confirm: began.elapsed().into(), ..Delays::default() }.report(),
                 Ok(Err(error)) => return Err(submit_error(error)),

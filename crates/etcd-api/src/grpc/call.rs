@@ -155,7 +155,7 @@ async fn answer_in_parts(
         let cursor = slot.prepare(call.replica.open_range(&call.caller, request.clone())).await?;
         Ok::<_, Error>((slot, cursor))
     };
-    match within(begun.left(), opening).await.unwrap_or(Err(Error::DeadlineExceeded)) {
+    match begun.wait_for_slot(call.shared(), opening).await {
         Ok((slot, Some(cursor))) => {
             let (ongoing, deadline) = (call.metrics.outlive(handled), begun.deadline());
             let header = call.header(cursor.revision());
@@ -189,8 +189,18 @@ impl<M> Received<M> {
         let (summary, is_read_only_txn) = (request.summary(), request.is_read_only_txn());
         let (rpc, remote) = (call.rpc, call.remote);
         let delays = Delays::default();
-        let begun =
-            StartedCall { rpc, summary, size, is_read_only_txn, started, timeout, remote, delays, _share };
+        let begun = StartedCall {
+            rpc,
+            summary,
+            size,
+            is_read_only_txn,
+            waits: M::WAITS,
+            started,
+            timeout,
+            remote,
+            delays,
+            _share,
+        };
         (request, begun)
     }
 }
@@ -246,28 +256,27 @@ enum Done {
 }
 
 async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Result<Done, Status> {
+    let cancelled = |delays| begun.record_with(call.shared(), Err(Code::Cancelled), delays);
     // If the client has set no deadline, the timeout of the replica ends the call.
-    let (outcome, delays) = Delays::of(within(begun.left(), request.run(call))).await;
+    let (outcome, delays) = Delays::of(within(begun.left(), request.run(call)), cancelled).await;
     begun.delays = delays;
     let answer = match outcome {
         Ok(Ok(answer)) => answer.into_answer(),
         outcome => {
-            begun.count(call.shared(), false);
-            return Err(match outcome {
+            let status = match outcome {
                 Ok(Err(error)) => error.into(),
                 // Go's text. For calls that do not wait, the text begins with `etcdserver: `, as in etcd.
                 _ if U::WAITS => Status::deadline_exceeded("context deadline exceeded"),
                 _ => Error::DeadlineExceeded.into(),
-            });
+            };
+            begun.record(call.shared(), Err(status.code()));
+            return Err(status);
         }
     };
     match answer {
         Answer::Ready(answer) => {
-            let took = begun.count(call.shared(), true);
             let frame = message::encode(&answer)?;
-            if !U::WAITS {
-                begun.log(call.shared(), took, U::count(&answer), frame.len());
-            }
+            begun.record(call.shared(), Ok((frame.len(), U::count(&answer))));
             Ok(Done::Frame(frame))
         }
         Answer::Deferred(deferred) => Ok(Done::Deferred(Box::new(DeferredCall::new::<U>(begun, deferred)))),

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use etcd_http::long_work;
 use http::Response;
 
-use super::call::{Reply, Unary, refuse, within};
+use super::call::{Reply, Unary, refuse};
 use super::started_call::StartedCall;
 use super::stream::{Sink, produce};
 use super::{Body, message};
@@ -50,16 +50,15 @@ impl DeferredCall {
 
     /// Creates and sends the response.
     fn send(self, shared: &Shared, turn: Option<Turn>, sink: &Sink) -> Result<(), Error> {
-        let made = (self.make)(sink, turn);
-        let took = self.begun.count(shared, made.is_ok());
-        let (mut frame, count) = match made {
+        let made = match (self.make)(sink, turn) {
             // The response was not completed because the deadline has passed, so the client gets this error.
-            Err(_) if sink.is_late() && !self.has_changed => return Err(Error::DeadlineExceeded),
-            made => made?,
+            Err(_) if sink.is_late() && !self.has_changed => Err(Error::DeadlineExceeded),
+            made => made,
         };
-        let size = frame.len();
-        self.begun.log(shared, took, count, size);
-        sink.begin_message(size);
+        let outcome = made.as_ref().map(|(frame, count)| (frame.len(), *count));
+        self.begun.record(shared, outcome.map_err(Error::code));
+        let (mut frame, _) = made?;
+        sink.begin_message(frame.len());
         while !frame.is_empty() {
             sink.send_part(frame.split_to(frame.len().min(PART_BYTES)))?;
         }
@@ -73,10 +72,7 @@ pub(super) async fn answer_deferred(
     handled: Handled<'_>,
     deferred: DeferredCall,
 ) -> Response<Body> {
-    match within(deferred.begun.left(), call.room_for_deferred(deferred.needs_turn))
-        .await
-        .unwrap_or(Err(Error::DeadlineExceeded))
-    {
+    match deferred.begun.wait_for_slot(call.shared(), call.room_for_deferred(deferred.needs_turn)).await {
         Ok((turn, slot)) => {
             let (ongoing, deadline) = (call.metrics.outlive(handled), deferred.begun.deadline());
             let shared = Arc::clone(call.shared());

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use tonic::Code;
 use tracing::warn;
 
 use super::RequestSummary;
-use crate::Delays;
 use crate::serve::Remote;
+use crate::{Delays, Wait};
 
 /// The maximum number of bytes of a key in a log line.
 const KEY_SHOWN: usize = 128;
@@ -26,6 +27,7 @@ pub(crate) struct Finished<'a> {
     pub(crate) response_count: i64,
     pub(crate) response_size: usize,
     pub(crate) delays: Delays,
+    pub(crate) code: Code,
 }
 
 impl SlowLog {
@@ -45,6 +47,8 @@ impl SlowLog {
             log_ms = call.delays.log.ms(),
             queued_ms = call.delays.queued.ms(),
             apply_ms = call.delays.apply.ms(),
+            waiting_for = call.delays.waiting_for.map(Wait::name),
+            code = ?call.code,
             remote = %call.remote,
             method = call.path,
             key = %shown.escape_ascii(),

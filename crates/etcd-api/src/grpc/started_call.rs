@@ -2,13 +2,15 @@
 
 use std::time::{Duration, Instant};
 
+use etcd_http::Share;
+use tonic::Code;
+
+use super::call::within;
 use super::slow::Finished;
 use super::{RequestSummary, Rpc};
-use etcd_http::Share;
-
-use crate::Delays;
 use crate::api::Shared;
 use crate::serve::Remote;
+use crate::{Delays, Error, Wait};
 
 /// A call that is being answered, with the data for metrics and for the log of slow calls.
 pub(crate) struct StartedCall {
@@ -17,6 +19,8 @@ pub(crate) struct StartedCall {
     /// The size of the request in bytes.
     pub(super) size: usize,
     pub(super) is_read_only_txn: bool,
+    /// Whether the call waits for other clients. Such a call is never logged as slow.
+    pub(super) waits: bool,
     pub(super) started: Instant,
     /// The timeout that the client has set.
     pub(super) timeout: Option<Duration>,
@@ -36,23 +40,41 @@ impl StartedCall {
         self.timeout.and_then(|timeout| self.started.checked_add(timeout))
     }
 
-    /// Records the duration of the call, and returns it.
-    pub(crate) fn count(&self, shared: &Shared, has_succeeded: bool) -> Duration {
-        let took = self.started.elapsed();
-        shared.metrics.requests().answered(self.rpc, self.is_read_only_txn, has_succeeded, took);
-        took
+    /// Waits for a slot until the deadline of the client. Records the call if it ends here.
+    pub(super) async fn wait_for_slot<T>(
+        &self,
+        shared: &Shared,
+        slot: impl Future<Output = Result<T, Error>>,
+    ) -> Result<T, Error> {
+        let delays = Delays { waiting_for: Some(Wait::Slot), ..self.delays };
+        let failed = |code| self.record_with(shared, Err(code), delays);
+        let (taken, _) = Delays::of(within(self.left(), slot), |_| failed(Code::Cancelled)).await;
+        taken.unwrap_or(Err(Error::DeadlineExceeded)).inspect_err(|error| failed(error.code()))
     }
 
-    /// Logs the call if it was slow. `size` is the size of the response in bytes, and `count` the number of its keys.
-    pub(crate) fn log(&self, shared: &Shared, took: Duration, count: i64, size: usize) {
+    /// Records the duration of the call, and logs it if it was slow. `outcome` is the size of the response in bytes
+    /// with the number of its keys, or the code of the error.
+    pub(crate) fn record(&self, shared: &Shared, outcome: Result<(usize, i64), Code>) {
+        self.record_with(shared, outcome, self.delays);
+    }
+
+    /// Like [`StartedCall::record`], with delays that are not stored in the call yet.
+    pub(super) fn record_with(&self, shared: &Shared, outcome: Result<(usize, i64), Code>, delays: Delays) {
+        let took = self.started.elapsed();
+        shared.metrics.requests().answered(self.rpc, self.is_read_only_txn, outcome.is_ok(), took);
+        if self.waits {
+            return;
+        }
+        let (response_size, response_count) = outcome.unwrap_or_default();
         let finished = Finished {
             path: self.rpc.path(),
             remote: self.remote,
             request: &self.summary,
             request_size: self.size,
-            response_count: count,
-            response_size: size,
-            delays: self.delays,
+            response_count,
+            response_size,
+            delays,
+            code: outcome.err().unwrap_or(Code::Ok),
         };
         shared.slow.note(took, &finished);
     }

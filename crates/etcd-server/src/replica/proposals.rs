@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use etcd_api::{Caller, Delays, Error};
+use etcd_api::{Caller, Delays, Error, Wait};
 use etcd_apply::{Envelope, Outcome, Request, Response};
 use etcd_auth::Identity;
 use etcd_http::in_batch;
@@ -117,6 +117,7 @@ impl ServerReplica {
     pub(crate) async fn outcome(&self, waiting: &mut Waiting<'_, Applied>) -> Result<Outcome, Error> {
         let inner = &*self.0;
         let began = Instant::now();
+        Wait::Proposal.begin();
         match timeout(inner.options.request_timeout, in_batch(waiting.outcome())).await {
             Ok(Some(Applied { outcome, committed, begun })) => {
                 Delays {

@@ -56,6 +56,7 @@ fn logged(threshold_ms: u64, took_ms: &[u64], key: &[u8]) -> Vec<String> {
                 request_size: 10,
                 response_count: 0,
                 response_size: 20,
+                code: tonic::Code::Ok,
                 delays: Delays { log: Duration::from_millis(250).into(), ..Delays::default() },
             };
             log.note(Duration::from_millis(*took), &call);

@@ -1,9 +1,12 @@
 //! Log lines have the texts of etcd that alerts and scripts search for: those in `docs/logs.md`.
 
-use etcd_it::{Ctl, is_go_3_4};
+use std::time::Duration;
+
+use etcd_it::{Ctl, is_go_3_4, runtime};
 use etcd_testkit::Signal;
 
 use crate::discovery::Hosts;
+use crate::load::connect;
 use crate::membership::{Cluster, join};
 
 /// Durations that every request and every entry exceeds, a log so short that another member needs a snapshot, and checks
@@ -60,5 +63,41 @@ fn events_have_the_texts_of_etcd() {
         r#""v2-deprecation":"write-only""#,
     ] {
         assert!(settings.contains(setting), "{setting} is not in {settings}");
+    }
+}
+
+#[test]
+fn a_request_without_a_quorum_is_logged_with_the_step_that_did_not_end() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: the steps of a slow request: 3.4 does not log them");
+        return;
+    }
+    let hosts = Hosts::new(2);
+    let both = format!(
+        "--initial-cluster=infra0={},infra1={}",
+        hosts.specs[0].peer_url(),
+        hosts.specs[1].peer_url()
+    );
+    let (mut first, mut second) =
+        (hosts.start(0, &[&both, "--warning-unary-request-duration=1ns"]), hosts.start(1, &[&both]));
+    hosts.wait_for_health(0, &mut first);
+    hosts.wait_for_health(1, &mut second);
+    runtime().block_on(async {
+        let mut client = connect(&hosts.specs[0].client_url()).await;
+        second.signal(Signal::KILL);
+        let _output = second.wait();
+        // The client cancels the write. The server ends the reads.
+        let put = tokio::time::timeout(Duration::from_secs(2), client.put("key", "value", None)).await;
+        assert!(put.is_err(), "{put:?}");
+        let mut leases = client.lease_client();
+        let (read, lease) = tokio::join!(client.get("key", None), leases.time_to_live(1, None));
+        assert!(read.is_err() && lease.is_err(), "{read:?} {lease:?}");
+    });
+    for (step, code) in [("proposal", "Cancelled"), ("read index", "Unavailable"), ("leader", "Unavailable")]
+    {
+        let step = format!(r#""waiting-for":"{step}""#);
+        first.wait_for_output(&step);
+        let log = first.stderr();
+        assert!(log.lines().any(|line| line.contains(&step) && line.contains(code)), "{log}");
     }
 }
