@@ -44,7 +44,7 @@ pub fn help() -> String {
             let default =
                 if flag.kind == Kind::Ignored { String::new() } else { format!(" '{}'", flag.default) };
             let missing = UNSUPPORTED.iter().any(|(name, _)| *name == flag.name);
-            let note = if missing { " Not available in this version yet." } else { "" };
+            let note = if missing { " Not supported." } else { "" };
             let _ = writeln!(text, "  --{}{default}\n    {}{note}", flag.name, flag.help);
         }
     }

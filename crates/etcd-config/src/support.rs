@@ -1,4 +1,4 @@
-//! Features that are not available yet, and flags that have no effect.
+//! Features that are not supported, and flags that have no effect.
 //!
 //! If a flag in [`UNSUPPORTED`] is not at its default, the start fails. To support the flag, delete its line.
 
@@ -32,7 +32,7 @@ pub(crate) fn unsupported(config: &Config, differs: impl Fn(&str) -> bool) -> Ve
     let mut lines: Vec<String> = UNSUPPORTED
         .iter()
         .filter(|(flag, _)| differs(flag))
-        .map(|(flag, instead)| format!("--{flag}: not available in this version yet; {instead}"))
+        .map(|(flag, instead)| format!("--{flag}: not supported; {instead}"))
         .collect();
     lines.extend(missing_v2(config.enable_v2, cfg!(feature = "v2")));
     lines

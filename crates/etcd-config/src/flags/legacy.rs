@@ -45,7 +45,7 @@ pub(crate) const GATES: &[(&str, &str)] = &[
 ];
 
 pub(super) const PROXY: &[FlagSpec] = &[
-    flag("proxy", Choice(&["off", "readonly", "on"]), "off", "Run as a v2 proxy; only 'off' is supported."),
+    flag("proxy", Choice(&["off", "readonly", "on"]), "off", "Run as a v2 proxy."),
     flag("proxy-failure-wait", Uint, "5000", "Time in milliseconds for which a failed endpoint is not used."),
     flag(
         "proxy-refresh-interval",

@@ -162,7 +162,7 @@ fn all_mistakes_are_reported_at_once() {
             "expected IP in URL for binding (http://a.b:1)",
             "--election-timeout[60000ms] is too long, and should be set less than 50000ms",
             "unknown auto-compaction-mode \"x\"",
-            "--proxy: not available in this version yet; connect clients directly to the members: etcd 3.6 has no v2 proxy either",
+            "--proxy: not supported; connect clients directly to the members: etcd 3.6 has no v2 proxy either",
         ],
     );
 }
@@ -200,9 +200,7 @@ fn exactly_one_mechanism_with_all_its_flags() {
 fn missing_features_are_reported() {
     check(
         &["--proxy=on"],
-        &[
-            "--proxy: not available in this version yet; connect clients directly to the members: etcd 3.6 has no v2 proxy either",
-        ],
+        &["--proxy: not supported; connect clients directly to the members: etcd 3.6 has no v2 proxy either"],
     );
     // Available features are accepted, also with their old names.
     accept(
