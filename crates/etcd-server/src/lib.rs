@@ -8,6 +8,9 @@
 //! start and the stop, the mapping from flags to the options of each crate, the adapters between crates, and the
 //! periodic tasks.
 
+// A setting that no part of the member reads must not compile.
+#![deny(dead_code, unused_variables)]
+
 mod member;
 mod settings;
 mod start;

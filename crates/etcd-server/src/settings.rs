@@ -2,7 +2,6 @@
 //!
 //! [`Settings::new`] names all fields of [`Config`], without `..`. So a new flag does not compile until a part uses
 //! it, or until it is listed here as a flag without effect.
-#![deny(unused_variables)]
 
 mod clients;
 mod engine;

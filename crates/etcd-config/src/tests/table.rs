@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::run;
 use crate::flags::{self, FlagSpec, Kind};
+use crate::parse::{Gathered, finish, gather};
 use crate::{Invocation, Notice, argv, duration, help, layers, support, value};
 
 /// Returns a valid value, and if possible not the default.
@@ -73,6 +74,32 @@ fn every_flag_is_known_by_all_its_names() {
             }
         }
     }
+}
+
+/// A flag without a field would be accepted and ignored.
+#[test]
+fn every_flag_changes_the_configuration() {
+    let parsed = |argument: Option<String>| {
+        let gathered = gather(argument.map(Into::into), [], |_| Ok(String::new()), false);
+        let Ok(Gathered::Values(values)) = gathered else { return None };
+        let mut config = finish(values).unwrap().config;
+        config.explicit.clear();
+        Some(format!("{config:?}"))
+    };
+    let changes = |flag: &FlagSpec| {
+        let is_gates = flag.name == "feature-gates";
+        let mut values = vec![if is_gates { "CompactHashCheck=true".to_owned() } else { sample(flag) }];
+        if let Kind::Choice(words) | Kind::Checked(words) = flag.kind {
+            values.extend(words.iter().map(ToString::to_string));
+        }
+        values.iter().any(|value| parsed(Some(format!("--{}={value}", flag.name))) != parsed(None))
+    };
+    let is_exempt = |flag: &FlagSpec| {
+        flag.kind == Kind::Ignored || support::NO_EFFECT.iter().any(|(name, _)| *name == flag.name)
+    };
+    let unchanged: Vec<_> =
+        flags::all().filter(|flag| !is_exempt(flag) && !changes(flag)).map(|flag| flag.name).collect();
+    assert_eq!(unchanged, ["config-file"], "only an empty file changes nothing");
 }
 
 #[test]
