@@ -4,9 +4,8 @@
 //! requested or a part of it fails. Then it stops all parts, and no acknowledged write is lost. The binary `etcd`
 //! adds the command line.
 //!
-//! This crate defines no formats, no routes and no Raft logic; the crates below do. It contains the order of the
-//! start and the stop, the mapping from flags to the options of each crate, the adapters between crates, and the
-//! periodic tasks.
+//! The crates below contain Raft, the storage and the client API. This crate starts and stops them, gives them their
+//! options, and connects them. It also decides when they act: for example, when to compact or to raise an alarm.
 
 // A setting that no part of the member reads must not compile.
 #![deny(dead_code, unused_variables)]
