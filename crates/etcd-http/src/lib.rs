@@ -67,5 +67,5 @@ pub use service::{Routes, Service};
 pub use streams::reset_with;
 pub use unread::{SlowClient, has_room, room};
 pub use upgrade::{Upgrade, Upgrades};
-pub use wake_ups::in_batch;
+pub use wake_ups::{StreamWaker, in_batch};
 pub use workers::{StartError, Workers};

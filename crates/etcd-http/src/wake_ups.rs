@@ -8,13 +8,18 @@ use std::cell::OnceCell;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
-use std::task::{Context, Wake, Waker};
+use std::task::{Context, Poll, Wake, Waker};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+/// The number of streams that are woken before their connections run. This limits the data that waits to be sent.
+const STREAMS_AT_ONCE: usize = 16;
+
 thread_local! {
-    /// The batch of this thread, if it is a worker.
+    /// The streams of this thread that have new events, if it is a worker.
+    static STREAMS: OnceCell<Arc<Batch>> = const { OnceCell::new() };
+    /// The requests of this thread that have their results, if it is a worker.
     static BATCH: OnceCell<Arc<Batch>> = const { OnceCell::new() };
 }
 
@@ -57,7 +62,57 @@ pub async fn in_batch<T>(result: impl Future<Output = T>) -> T {
     .await
 }
 
-/// Wakes the tasks of this thread. It must run as long as the single-threaded runtime.
+/// The waker for a stream whose events another thread delivers to many streams at once. On a thread of
+/// [`Workers`](crate::Workers), these streams continue in small groups, so that requests do not wait for all of them.
+#[derive(Debug, Default)]
+pub struct StreamWaker(
+    /// The waker of the task, and the one that replaces it.
+    Option<(Waker, Waker)>,
+);
+
+impl StreamWaker {
+    /// Returns the context in which to poll for events.
+    pub fn context(&mut self, of_task: &Context<'_>) -> Context<'_> {
+        let task = of_task.waker();
+        self.0.take_if(|(known, _)| !known.will_wake(task));
+        let (_, waker) = self.0.get_or_insert_with(|| match STREAMS.with(|batch| batch.get().cloned()) {
+            Some(batch) => (task.clone(), Arc::new(BatchedWaker { batch, task: task.clone() }).into()),
+            None => (task.clone(), task.clone()),
+        });
+        Context::from_waker(waker)
+    }
+}
+
+/// Wakes the streams of this thread. It must run as long as the single-threaded runtime.
+pub(crate) async fn run_streams() {
+    let batch = STREAMS.with(|batch| Arc::clone(batch.get_or_init(Arc::default)));
+    let mut tasks = Vec::new();
+    loop {
+        batch.has_tasks.notified().await;
+        std::mem::swap(&mut tasks, &mut *batch.tasks.lock());
+        for (number, task) in tasks.drain(..).enumerate() {
+            if number % STREAMS_AT_ONCE == 0 {
+                after_ready_tasks().await;
+            }
+            task.wake();
+        }
+    }
+}
+
+/// Lets the tasks run that are ready now. Unlike tokio's `yield_now`, this needs no system call.
+async fn after_ready_tasks() {
+    let mut has_yielded = false;
+    poll_fn(|context| {
+        if std::mem::replace(&mut has_yielded, true) {
+            return Poll::Ready(());
+        }
+        context.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
+}
+
+/// Wakes the requests of this thread. It must run as long as the single-threaded runtime.
 pub(crate) async fn run() {
     let batch = BATCH.with(|batch| Arc::clone(batch.get_or_init(Arc::default)));
     let mut tasks = Vec::new();
@@ -92,5 +147,28 @@ mod tests {
             std::thread::spawn(|| outcomes.map(|outcome| outcome.send(()).unwrap())).join().unwrap();
             assert_eq!(connection.await.unwrap(), REQUESTS);
         }
+    }
+
+    #[tokio::test]
+    async fn streams_are_woken_in_groups() {
+        tokio::spawn(run_streams());
+        tokio::spawn(async {}).await.unwrap();
+        let (order, mut senders, mut streams) = (Arc::new(Mutex::new(Vec::new())), Vec::new(), Vec::new());
+        for _ in 0..4 * STREAMS_AT_ONCE {
+            let ((sender, mut event), order) = (oneshot::channel(), Arc::clone(&order));
+            senders.push(sender);
+            streams.push(tokio::spawn(async move {
+                let mut waker = StreamWaker::default();
+                poll_fn(|context| pin!(&mut event).poll(&mut waker.context(context))).await.unwrap();
+                order.lock().push("stream");
+                tokio::spawn(async move { order.lock().push("connection") }).await.unwrap();
+            }));
+        }
+        tokio::spawn(async {}).await.unwrap();
+        senders.into_iter().for_each(|sender| sender.send(()).unwrap());
+        for stream in streams {
+            stream.await.unwrap();
+        }
+        assert_eq!(order.lock().iter().position(|task| *task == "connection"), Some(STREAMS_AT_ONCE));
     }
 }

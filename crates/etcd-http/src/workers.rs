@@ -82,6 +82,7 @@ impl Worker {
         let (jobs, mut queue) = mpsc::unbounded_channel::<Job>();
         thread::Builder::new().name(format!("http-{number}")).spawn(move || {
             runtime.spawn(wake_ups::run());
+            runtime.spawn(wake_ups::run_streams());
             runtime.block_on(async move {
                 let mut connections = tokio::task::JoinSet::new();
                 loop {

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use etcd_http::room;
+use etcd_http::{StreamWaker, room};
 use etcd_watch::Response as Watched;
 use http::{HeaderMap, Response};
 use tokio::task::JoinHandle;
@@ -35,7 +35,8 @@ pub(crate) async fn watch(call: &Call, headers: &HeaderMap, body: &mut RequestBo
     let requests = Messages::new(std::mem::take(body), call.options.receive_limit(), Gate::new(call.clone()));
     let task = tokio::spawn(drive(Arc::clone(&session), requests));
     let (batch, chunk) = (VecDeque::new(), BytesMut::new());
-    let responses = Responses { session, batch, chunk, room: None, task, ongoing, was_idle: false };
+    let responses =
+        Responses { session, batch, chunk, room: None, task, ongoing, waker: StreamWaker::default() };
     responses.into_response().map(|body| body.counted(memory))
 }
 
@@ -81,8 +82,7 @@ struct Responses {
     room: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     task: JoinHandle<()>,
     ongoing: Ongoing,
-    /// Whether the last poll found no responses.
-    was_idle: bool,
+    waker: StreamWaker,
 }
 
 impl Responses {
@@ -101,20 +101,7 @@ impl Responses {
     fn poll_chunk(&mut self, context: &mut Context<'_>) -> Poll<Result<Bytes, Status>> {
         if self.batch.is_empty() {
             ready!(self.poll_room(context));
-            match self.session.poll(context, &mut self.batch) {
-                Poll::Ready(Ok(())) => {}
-                Poll::Ready(Err(status)) => return Poll::Ready(Err(status)),
-                Poll::Pending => {
-                    self.was_idle = true;
-                    return Poll::Pending;
-                }
-            }
-        }
-        if std::mem::take(&mut self.was_idle) {
-            // A write has woken both this task and the task that answers the write. Yield, so that the connections of
-            // this thread send their answers first. A thousand events would delay them.
-            context.waker().wake_by_ref();
-            return Poll::Pending;
+            ready!(self.session.poll(&mut self.waker.context(context), &mut self.batch))?;
         }
         let begun = Instant::now();
         let mut encoder = Encoder::new(&self.session);

@@ -22,6 +22,9 @@ const FRAGMENT: u32 = 7;
 /// The size of a field with the value `true`.
 const FLAG_BYTES: usize = 2;
 
+/// The maximum size of the header as a field.
+const HEADER_BYTES: usize = 46;
+
 /// The common data of all responses in a batch.
 pub(super) struct Encoder<'a> {
     session: &'a Session,
@@ -39,7 +42,7 @@ impl<'a> Encoder<'a> {
             revision: -1,
             raft_term: member_view.term,
         };
-        Self { session, header, field: BytesMut::new() }
+        Self { session, header, field: BytesMut::with_capacity(HEADER_BYTES) }
     }
 
     /// Appends the frames of `response`, and returns their number. Each event was encoded once for all watchers. Its
