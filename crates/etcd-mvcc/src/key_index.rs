@@ -61,15 +61,10 @@ impl KeyIndex {
 
     /// Adds a version at `revision`, which must be higher than all others.
     pub(crate) fn put(&mut self, revision: Revision) -> Version {
-        let latest = self.latest();
         let history = self.make_history();
-        if latest.is_none() {
-            history.start = history.changes.len();
-        }
+        // After a tombstone, `start` is already the position of the new change.
         history.changes.push(Change::new(revision, false));
-        let created = latest.map_or(revision.main, |latest| latest.created);
-        let version = latest.map_or(1, |latest| latest.version + 1);
-        Version { modified: revision, created, version }
+        history.version_at(history.changes.len() - 1, history.start)
     }
 
     /// Adds a tombstone at `revision`, which must be higher than all others. Returns `false` if the key does

@@ -43,6 +43,7 @@ fn collect(branch: &[RequestOp]) -> Option<Writes<'_>> {
             all.absorb(then, otherwise)?;
         }
     }
+    all.puts.reserve(branch.iter().filter(|op| matches!(op.request, Some(Request::RequestPut(_)))).count());
     for op in branch {
         if let Some(Request::RequestPut(put)) = &op.request {
             let key = put.key.as_ref();
