@@ -90,6 +90,11 @@ fn without_new_ids(text: &str) -> String {
         let end = rest.find(|letter: char| !letter.is_ascii_alphanumeric()).unwrap_or(rest.len());
         let (word, after) = rest.split_at(end);
         let is_id = end >= SHORTEST_ID && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+        // Some lines pad an id to 16 characters.
+        let padding = 16_usize.saturating_sub(end);
+        if is_id && short.ends_with(&" ".repeat(1 + padding)) {
+            short.truncate(short.len() - padding);
+        }
         short += match word.trim_start_matches('0') {
             "" if is_id => "0",
             _ if is_id => "ID",
@@ -120,4 +125,12 @@ pub(super) fn numbers(text: &str) -> String {
         short = short.replace(unit, plain);
     }
     short
+}
+
+#[test]
+fn the_padding_of_a_short_id_is_hidden() {
+    for id in [u64::MAX, u64::MAX >> 4, u64::MAX >> 8] {
+        assert_eq!(without_new_ids(&format!("Member {id:16x} and {id:x}")), "Member ID and ID");
+    }
+    assert_eq!(without_new_ids("Member  ffffffffffffffff"), "Member  ID");
 }
