@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
 use etcd_proto::etcdserverpb::{SnapshotRequest, SnapshotResponse};
-use ring::digest;
+use aws_lc_rs::digest;
 use tracing::{info, warn};
 
 use crate::api::Call;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::rand::SecureRandom;
+use aws_lc_rs::rand::SecureRandom;
 use serde_json::{Value, json};
 
 pub use algorithm::Algorithm;
@@ -68,9 +68,8 @@ impl Jwt {
         public_key: Option<&[u8]>,
         private_key: Option<&[u8]>,
         ttl: Duration,
-        random: &dyn SecureRandom,
     ) -> Result<Self, KeyError> {
-        Ok(Self { algorithm, key: Key::new(algorithm, public_key, private_key, random)?, ttl })
+        Ok(Self { algorithm, key: Key::new(algorithm, public_key, private_key)?, ttl })
     }
 
     /// Creates a token. `now` is the time since 1970.

@@ -44,7 +44,7 @@ pub fn hash(password: &str, cost: u32, salt: [u8; 16]) -> Result<String, HashErr
 /// password, because all members must compute the same hash. A salt does not have to be secret, only
 /// different each time.
 pub fn salt_of(name: &str, index: u64) -> [u8; 16] {
-    let mut context = ring::digest::Context::new(&ring::digest::SHA256);
+    let mut context = aws_lc_rs::digest::Context::new(&aws_lc_rs::digest::SHA256);
     context.update(b"etcd-auth salt");
     context.update(&index.to_be_bytes());
     context.update(name.as_bytes());

@@ -107,7 +107,7 @@ impl Storage {
             return Err(StorageError::NoEndpoint);
         }
         // This fails if the process already has a default provider, which can be used as well.
-        let _already = rustls::crypto::ring::default_provider().install_default();
+        let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let builder = match tls {
             Some(tls) => reqwest::Client::builder().tls_backend_preconfigured(tls),
             None => reqwest::Client::builder(),

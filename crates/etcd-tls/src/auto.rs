@@ -11,7 +11,7 @@ use rcgen::{
     CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, KeyUsagePurpose,
     SanType,
 };
-use rustls::crypto::ring;
+use rustls::crypto::aws_lc_rs;
 use time::OffsetDateTime;
 
 use crate::facts::Facts;
@@ -101,7 +101,7 @@ fn renewal_reason(pair: &Pair, hosts: &[String], now: SystemTime) -> Option<Rene
     if !there(&pair.cert) || !there(&pair.key) {
         return Some(RenewalReason::Missing);
     }
-    let Ok(key) = pem::certified_key(pair, &ring::default_provider()) else {
+    let Ok(key) = pem::certified_key(pair, &aws_lc_rs::default_provider()) else {
         return Some(RenewalReason::Unusable);
     };
     let Some(facts) = key.cert.first().and_then(|leaf| Facts::of(leaf)) else {

@@ -7,7 +7,7 @@
 //! - [`auto`] creates and renews certificates for `--auto-tls`.
 //! - [`client_config`] creates a configuration for a client.
 //!
-//! The only crypto provider is ring. Every configuration names it, so nothing depends on a default of the
+//! The only crypto provider is aws-lc-rs. Every configuration names it, so nothing depends on a default of the
 //! process. Private keys never appear in logs or debug output.
 //!
 //! This crate reads files, the system's certificates and the clock. It does not listen, connect or use HTTP.

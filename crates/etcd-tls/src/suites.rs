@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::{self, cipher_suite};
+use rustls::crypto::aws_lc_rs::{self, cipher_suite};
 use rustls::{CipherSuite, SupportedCipherSuite, SupportedProtocolVersion, version};
 
 use crate::error::LoadError;
@@ -112,7 +112,7 @@ pub(crate) fn provider(
     options: &Options,
 ) -> Result<(Arc<CryptoProvider>, Vec<&'static SupportedProtocolVersion>), LoadError> {
     let suites = &options.cipher_suites;
-    let mut provider = ring::default_provider();
+    let mut provider = aws_lc_rs::default_provider();
     provider.cipher_suites.sort_by_key(|suite| rank(suite.suite()));
     if !suites.names.is_empty() {
         provider.cipher_suites.retain(|suite| suite.tls13().is_some());

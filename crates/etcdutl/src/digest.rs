@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
 use etcd_cli::{Progress, go};
-use ring::digest;
+use aws_lc_rs::digest;
 
 /// The length of the checksum. The bytes before it are whole pages of a database.
 const DIGEST_BYTES: u64 = 32;

@@ -15,7 +15,7 @@ use etcd_storage::{Batch, Bucket, Storage};
 use etcd_transport::{Encoder, StreamKind};
 use etcd_wal::sim::SimDisk;
 use etcd_wal::{Disk as _, Metadata, Wal};
-use ring::rand::SystemRandom;
+use aws_lc_rs::rand::SystemRandom;
 
 fn entry(index: u64) -> Entry {
     Entry { term: 1, index, data: log_entry().remove(0).into(), ..Entry::default() }
@@ -174,7 +174,7 @@ pub(crate) fn token_options() -> Vec<Vec<u8>> {
 /// Signs and verifies tokens, always with the same key.
 pub(crate) fn signer(algorithm: Algorithm) -> Jwt {
     let key = Some(&b"a key of more than thirty-two bytes"[..]);
-    Jwt::new(algorithm, None, key, Duration::from_secs(300), &SystemRandom::new()).expect("a key")
+    Jwt::new(algorithm, None, key, Duration::from_secs(300)).expect("a key")
 }
 
 pub(crate) fn jwt() -> Vec<Vec<u8>> {

@@ -106,6 +106,8 @@ impl Probe {
     }
 
     fn make(client_url: &str, peer_url: &str, security: &Security, timeout: Duration) -> Self {
+        // ureq has no crypto provider of its own here, and takes that of the process.
+        let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let (client, peer) = match security {
             Security::Plain => (TlsConfig::default(), TlsConfig::default()),
             Security::Auto => {

@@ -2,9 +2,9 @@
 
 mod files;
 
-use ring::rand::SecureRandom;
-use ring::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair as _, RsaKeyPair, UnparsedPublicKey};
-use ring::{hmac, signature::EcdsaSigningAlgorithm};
+use aws_lc_rs::rand::SecureRandom;
+use aws_lc_rs::signature::{self, EcdsaKeyPair, Ed25519KeyPair, KeyPair as _, RsaKeyPair, UnparsedPublicKey};
+use aws_lc_rs::{hmac, signature::EcdsaSigningAlgorithm};
 
 use super::{Algorithm, SignError};
 
@@ -63,7 +63,6 @@ impl Key {
         algorithm: Algorithm,
         public: Option<&[u8]>,
         private: Option<&[u8]>,
-        random: &dyn SecureRandom,
     ) -> Result<Self, KeyError> {
         let name = algorithm.name();
         let public = |kind| match public.filter(|file| !file.is_empty()) {
@@ -82,7 +81,7 @@ impl Key {
             return Ok(Self::Rsa { pair, public, algorithm: rsa });
         }
         if let Some((sign, verify)) = ecdsa_of(algorithm) {
-            let pair = private.map(|file| files::ecdsa(file, sign, random)).transpose();
+            let pair = private.map(|file| files::ecdsa(file, sign)).transpose();
             let pair = pair.map_err(rejected)?.map(Box::new);
             let own = pair.as_ref().map(|pair| pair.public_key().as_ref().to_vec());
             let public = one_of(own, public(files::Kind::Ecdsa)?)?;
@@ -98,7 +97,7 @@ impl Key {
         match self {
             Self::Rsa { pair, algorithm, .. } => {
                 let pair = pair.as_ref().ok_or(SignError::VerifyOnly)?;
-                let mut signature = vec![0; pair.public().modulus_len()];
+                let mut signature = vec![0; pair.public_modulus_len()];
                 let signed = pair.sign(algorithm.sign, random, message, &mut signature);
                 signed.map_err(|_| SignError::Failed)?;
                 Ok(signature)
@@ -163,8 +162,8 @@ fn rsa_of(algorithm: Algorithm) -> Option<Rsa> {
     Some(Rsa { sign, verify })
 }
 
-/// Returns the ECDSA algorithms. JSON Web Tokens have the two numbers of a signature side by side, which ring
-/// calls "fixed".
+/// Returns the ECDSA algorithms. JSON Web Tokens have the two numbers of a signature side by side, which
+/// aws-lc-rs calls "fixed".
 fn ecdsa_of(
     algorithm: Algorithm,
 ) -> Option<(&'static EcdsaSigningAlgorithm, &'static signature::EcdsaVerificationAlgorithm)> {

@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use ring::rand::SystemRandom;
+use aws_lc_rs::rand::SystemRandom;
 
 use super::*;
 
@@ -13,7 +13,7 @@ const TTL: Duration = Duration::from_secs(300);
 const NOW: Duration = Duration::from_secs(1_000_000);
 
 fn new(algorithm: Algorithm, public: Option<&[u8]>, private: Option<&[u8]>) -> Result<Jwt, KeyError> {
-    Jwt::new(algorithm, public, private, TTL, &SystemRandom::new())
+    Jwt::new(algorithm, public, private, TTL)
 }
 
 fn verify(jwt: &Jwt, token: &str, now: Duration) -> Option<Identity> {

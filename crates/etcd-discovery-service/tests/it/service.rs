@@ -40,6 +40,8 @@ impl Service {
     pub(crate) fn start_secure(authority: &Path, more: &[&str]) -> Self {
         let authority = Certificate::from_pem(&std::fs::read(authority).unwrap()).unwrap();
         let trusted = RootCerts::new_with_certs(&[authority]);
+        // ureq has no crypto provider of its own here, and takes that of the process.
+        let _already = rustls::crypto::aws_lc_rs::default_provider().install_default();
         Self::start_as("https", TlsConfig::builder().root_certs(trusted).build(), more)
     }
 

@@ -167,7 +167,7 @@ fn client(options: &V2Options) -> Result<Client, ClientError> {
 
 /// Returns a TLS configuration without trusted CAs. The HTTP client needs one even for `http` URLs.
 fn empty_tls_config() -> Result<rustls::ClientConfig, ClientError> {
-    let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
+    let provider = std::sync::Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let builder = rustls::ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(|error| ClientError::Other(error.to_string()))?;

@@ -10,7 +10,7 @@ use etcd_auth::{
 };
 use parking_lot::RwLock;
 use rand::distr::{Alphabetic, SampleString as _};
-use ring::rand::SystemRandom;
+use aws_lc_rs::rand::SystemRandom;
 use tracing::{error, warn};
 
 /// The number of letters in a simple token.
@@ -124,7 +124,7 @@ fn signed(options: &JwtOptions) -> Result<Tokens, TokenError> {
     };
     let (public, private) = (read(&options.public_key)?, read(&options.private_key)?);
     let random = SystemRandom::new();
-    let jwt = Jwt::new(options.algorithm, public.as_deref(), private.as_deref(), options.ttl, &random)?;
+    let jwt = Jwt::new(options.algorithm, public.as_deref(), private.as_deref(), options.ttl)?;
     Ok(Tokens::Jwt { jwt, verified: RwLock::default(), random })
 }
 

@@ -1,9 +1,6 @@
 //! Reads keys from PEM files, in the formats of openssl and Go.
 
-use ring::rand::SecureRandom;
-use ring::signature::{EcdsaKeyPair, EcdsaSigningAlgorithm, Ed25519KeyPair, RsaKeyPair};
-use x509_parser::der_parser::ber::{BerObject, BerObjectContent};
-use x509_parser::der_parser::der::parse_der;
+use aws_lc_rs::signature::{EcdsaKeyPair, EcdsaSigningAlgorithm, Ed25519KeyPair, RsaKeyPair};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::{FromDer as _, SubjectPublicKeyInfo, X509Certificate};
 
@@ -26,7 +23,7 @@ impl Kind {
     }
 }
 
-/// Returns the public key in the first block of the file, in ring's format. The block may be a key, a
+/// Returns the public key in the first block of the file, as aws-lc-rs expects it. The block may be a key, a
 /// certificate, or PKCS #1.
 pub(super) fn public(file: &[u8], kind: Kind) -> Option<Vec<u8>> {
     let block = first(file)?;
@@ -51,51 +48,18 @@ pub(super) fn rsa(file: &[u8]) -> Result<RsaKeyPair, String> {
         .map_err(|error| error.to_string())
 }
 
-/// Reads an ECDSA key in SEC 1 or PKCS #8 format. It must include the public key.
-pub(super) fn ecdsa(
-    file: &[u8],
-    algorithm: &'static EcdsaSigningAlgorithm,
-    random: &dyn SecureRandom,
-) -> Result<EcdsaKeyPair, String> {
+/// Reads an ECDSA key in SEC 1 or PKCS #8 format.
+pub(super) fn ecdsa(file: &[u8], algorithm: &'static EcdsaSigningAlgorithm) -> Result<EcdsaKeyPair, String> {
     // openssl first writes the name of the curve in its own block.
     let blocks = Pem::iter_from_buffer(file).flatten();
     let block = blocks.into_iter().find(|block| block.label != "EC PARAMETERS").ok_or_else(no_block)?;
-    let pair = match sec1(&block.contents) {
-        Some((private, public)) => {
-            EcdsaKeyPair::from_private_key_and_public_key(algorithm, &private, &public, random)
-        }
-        None => EcdsaKeyPair::from_pkcs8(algorithm, &block.contents, random),
-    };
-    pair.map_err(|error| error.to_string())
+    EcdsaKeyPair::from_private_key_der(algorithm, &block.contents).map_err(|error| error.to_string())
 }
 
 /// Reads an Ed25519 key in PKCS #8 format.
 pub(super) fn ed25519(file: &[u8]) -> Result<Ed25519KeyPair, String> {
     let block = first(file).ok_or_else(no_block)?;
     Ed25519KeyPair::from_pkcs8_maybe_unchecked(&block.contents).map_err(|error| error.to_string())
-}
-
-/// Reads an `ECPrivateKey` of RFC 5915: version 1, the private number, the curve, and the public point.
-fn sec1(der: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
-    let (_, key) = parse_der(der).ok()?;
-    let parts = key.as_sequence().ok()?;
-    if parts.first()?.as_u32().ok()? != 1 {
-        return None;
-    }
-    let private = parts.get(1)?.as_slice().ok()?.to_vec();
-    let public = parts.iter().find(|part| {
-        part.header.tag().0 == 1 && part.header.class() != x509_parser::asn1_rs::Class::Universal
-    })?;
-    Some((private, bit_string(public)?))
-}
-
-/// Returns the bits of an explicitly tagged bit string.
-fn bit_string(part: &BerObject<'_>) -> Option<Vec<u8>> {
-    let (_, inner) = parse_der(part.as_slice().ok()?).ok()?;
-    match inner.content {
-        BerObjectContent::BitString(0, bits) => Some(bits.data.to_vec()),
-        _ => None,
-    }
 }
 
 fn first(file: &[u8]) -> Option<Pem> {
