@@ -6,9 +6,9 @@
 use std::io;
 use std::time::Instant;
 
+use aws_lc_rs::digest;
 use bytes::{Bytes, BytesMut};
 use etcd_proto::etcdserverpb::{SnapshotRequest, SnapshotResponse};
-use aws_lc_rs::digest;
 use tracing::{info, warn};
 
 use crate::api::Call;

@@ -6,9 +6,9 @@ mod key;
 use std::fmt;
 use std::time::Duration;
 
+use aws_lc_rs::rand::SecureRandom;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use aws_lc_rs::rand::SecureRandom;
 use serde_json::{Value, json};
 
 pub use algorithm::Algorithm;

@@ -11,6 +11,7 @@ use crate::convert::{entry, message};
 use crate::logger;
 use announce::Announced;
 use applied::AppliedConf;
+use held_change::HeldChange;
 use lost_leader::EarlyElections;
 use options::CoreOptions;
 use output::{Leadership, Role};
@@ -18,12 +19,14 @@ use read_requests::ReadRequests;
 use recover::{LoadError, RecoveredLog};
 use sent_snapshots::Delivered;
 use storage::LogStore;
+use successor::Contacts;
 use timeouts::Timeouts;
 use transfer::PendingTransfer;
 use validate::StepError;
 
 mod announce;
 mod applied;
+mod held_change;
 pub(crate) mod idle;
 mod lost_leader;
 mod membership;
@@ -38,6 +41,7 @@ mod sent_snapshots;
 mod stalled_log;
 pub(crate) mod status;
 pub(crate) mod storage;
+mod successor;
 #[cfg(test)]
 mod tests;
 mod timeouts;
@@ -105,6 +109,8 @@ pub struct Core {
     transfer: Option<PendingTransfer>,
     early_elections: Option<EarlyElections>,
     delivered: Vec<Delivered>,
+    held_change: Option<HeldChange>,
+    contacts: Contacts,
 }
 
 impl std::fmt::Debug for Core {
@@ -156,6 +162,8 @@ impl Core {
             transfer: None,
             early_elections: None,
             delivered: Vec::new(),
+            held_change: None,
+            contacts: Contacts::default(),
         };
         core.hide_entries();
         core.set_timeout();
@@ -174,6 +182,8 @@ impl Core {
         self.tick_transfer();
         self.tick_early_elections();
         self.tick_delivered();
+        self.tick_held_change();
+        self.contacts.tick(self.options.election_ticks);
         self.tick_stalled_log();
         let raft = &mut self.raw.raft;
         let due = raft.election_elapsed + 1 >= self.timeout;
@@ -200,8 +210,9 @@ impl Core {
     ///
     /// # Errors
     /// If raft could not handle the message. The message is dropped, which Raft tolerates.
-    pub fn step(&mut self, message: raftpb::Message) -> Result<(), StepError> {
+    pub fn step(&mut self, mut message: raftpb::Message) -> Result<(), StepError> {
         let kind = validate::check(self, &message)?;
+        self.record_contact(message.from);
         if self.ignores(kind, &message)? {
             return Ok(());
         }
@@ -211,6 +222,12 @@ impl Core {
         }
         if kind == raftpb::MessageType::MsgReadIndex && self.is_leader() {
             self.handle_read_index(message);
+            return Ok(());
+        }
+        if kind == raftpb::MessageType::MsgProp
+            && matches!(&message.entries[..], [entry] if entry.r#type() == raftpb::EntryType::EntryConfChange)
+        {
+            self.hold_change(message.entries.remove(0));
             return Ok(());
         }
         let from = message.from;
@@ -254,7 +271,9 @@ impl Core {
         Ok(message.entries.into_iter().map(|entry| entry.data).collect())
     }
 
-    /// Proposes a configuration change. If another change is in progress, raft replaces it by an empty entry.
+    /// Proposes a configuration change. It waits until the leader has applied the previous change. If that one is not
+    /// even committed, raft replaces the new change by an empty entry. A leader that the change removes transfers
+    /// its leadership first.
     ///
     /// # Errors
     /// Nothing was proposed.
@@ -264,7 +283,9 @@ impl Core {
             return Err(ProposeError::Malformed);
         }
         let r#type = raftpb::EntryType::EntryConfChange.into();
-        self.propose_entries(vec![entry::to_raft(raftpb::Entry { r#type, data, ..raftpb::Entry::default() })])
+        self.can_propose()?;
+        self.hold_change(raftpb::Entry { r#type, data, ..raftpb::Entry::default() });
+        Ok(())
     }
 
     /// Checks whether a proposal would be accepted now. If not, a driver keeps its proposals back.

@@ -120,6 +120,7 @@ impl Engine {
                 leases,
                 transport: transport.clone(),
                 peer_client: peers.client(),
+                mismatch: peers.mismatch.subscribe(),
             },
             settings.replica(),
         );

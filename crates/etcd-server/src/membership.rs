@@ -18,6 +18,7 @@ use etcd_transport::PromoteError;
 use tracing::{debug, warn};
 
 use crate::leases::Leader;
+use crate::peers::node::Mismatch;
 use crate::replica::ServerReplica;
 use crate::replica::errors::{apply_error, submit_error, unexpected};
 
@@ -32,6 +33,7 @@ impl Membership for ServerReplica {
     async fn change_members(&self, caller: &Caller, change: Change) -> Result<Vec<Member>, MembersError> {
         match &change {
             Change::Add(member) => self.check_add(member)?,
+            Change::Remove(id) if *id == self.0.member_id => return Box::pin(self.remove_self()).await,
             Change::Remove(id) => self.check_remove(*id)?,
             Change::Update { .. } => {}
             // Only the leader knows how many entries a learner has.
@@ -63,6 +65,22 @@ impl ServerReplica {
             return Err(MembersError::NotEnoughStarted);
         }
         self.propose_change(&Change::Promote(id)).await
+    }
+
+    /// Removes this member. The others close their connections to it when they apply the change, so it may never get
+    /// the commit. Then it learns of its removal from their refusals.
+    async fn remove_self(&self) -> Result<Vec<Member>, MembersError> {
+        let id = self.0.member_id;
+        self.check_remove(id)?;
+        let mut mismatch = self.0.mismatch.clone();
+        let refused = mismatch.wait_for(|now| matches!(now, Some(Mismatch::Removed { .. })));
+        let change = Change::Remove(id);
+        tokio::select! {
+            outcome = self.propose_change(&change) => outcome,
+            true = async { refused.await.is_ok() } => {
+                Ok(self.0.cluster.members().into_iter().filter(|member| member.id != id).collect())
+            }
+        }
     }
 
     /// Promotes a learner, or sends the request to the leader.

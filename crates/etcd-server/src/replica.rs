@@ -39,7 +39,7 @@ use etcd_storage::Storage;
 use etcd_transport::{PeerClient, Transport};
 use etcd_watch::Hub;
 use opentelemetry::KeyValue;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use crate::API_VERSION;
@@ -47,6 +47,7 @@ use crate::auth::Authenticator;
 use crate::engine::metrics::HashTimes;
 use crate::leases::LeaseDeps;
 use crate::membership::metrics::Promotions;
+use crate::peers::node::Mismatch;
 use crate::replica::answers::{Rows, room};
 use crate::replica::cursor::Cursor;
 use crate::replica::errors::{range_error, submit_error, unexpected};
@@ -125,6 +126,8 @@ pub(crate) struct ReplicaDeps {
     pub(crate) leases: LeaseDeps,
     pub(crate) transport: Transport,
     pub(crate) peer_client: PeerClient,
+    /// Tells whether the cluster has removed this member.
+    pub(crate) mismatch: watch::Receiver<Option<Mismatch>>,
 }
 
 impl ServerReplica {

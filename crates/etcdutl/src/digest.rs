@@ -5,8 +5,8 @@ use std::io::{self, Read as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
-use etcd_cli::{Progress, go};
 use aws_lc_rs::digest;
+use etcd_cli::{Progress, go};
 
 /// The length of the checksum. The bytes before it are whole pages of a database.
 const DIGEST_BYTES: u64 = 32;

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use aws_lc_rs::rand::SystemRandom;
 use etcd_apply::{Envelope, Request};
 use etcd_auth::{Algorithm, Identity, Jwt};
 use etcd_proto::etcdserverpb as pb;
@@ -15,7 +16,6 @@ use etcd_storage::{Batch, Bucket, Storage};
 use etcd_transport::{Encoder, StreamKind};
 use etcd_wal::sim::SimDisk;
 use etcd_wal::{Disk as _, Metadata, Wal};
-use aws_lc_rs::rand::SystemRandom;
 
 fn entry(index: u64) -> Entry {
     Entry { term: 1, index, data: log_entry().remove(0).into(), ..Entry::default() }

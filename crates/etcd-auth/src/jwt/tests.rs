@@ -1,5 +1,5 @@
-use proptest::prelude::*;
 use aws_lc_rs::rand::SystemRandom;
+use proptest::prelude::*;
 
 use super::*;
 

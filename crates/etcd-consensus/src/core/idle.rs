@@ -7,6 +7,7 @@ use raft::{Progress, StateRole};
 use super::Core;
 use super::announce::Announced;
 use super::storage::Position;
+use super::successor::Contacts;
 use super::timeouts::Timeouts;
 
 /// The state of a core that has no work.
@@ -30,6 +31,7 @@ pub struct IdleState {
     timeout: usize,
     timeouts: Timeouts,
     announced: Announced,
+    contacts: Contacts,
     progress: BTreeMap<u64, Progress>,
     votes: BTreeMap<u64, bool>,
 }
@@ -48,6 +50,7 @@ impl Core {
             && self.unapplied.is_empty()
             && self.installing.is_none()
             && self.transfer.is_none()
+            && self.held_change.is_none()
             && self.early_elections.is_none()
             && self.delivered.is_empty()
             && raft.lead_transferee.is_none()
@@ -69,6 +72,7 @@ impl Core {
             timeout: self.timeout,
             timeouts: self.timeouts.clone(),
             announced: self.announced.clone(),
+            contacts: self.contacts.clone(),
             progress: raft.prs().iter().map(|(id, progress)| (*id, progress.clone())).collect(),
             votes: raft.prs().votes().iter().map(|(id, vote)| (*id, *vote)).collect(),
         })

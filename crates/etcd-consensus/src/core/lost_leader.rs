@@ -33,6 +33,7 @@ impl Core {
     /// Reports that the process of member `id` has ended. If it was the leader, this member can vote for others at once,
     /// and soon starts an election.
     pub fn report_ended(&mut self, id: u64) {
+        self.contacts.lose(id);
         let raft = &mut self.raw.raft;
         let was_leader = id != INVALID_ID && raft.leader_id == id && raft.state == StateRole::Follower;
         // Without pre-votes, an election could replace a leader that others can still reach.

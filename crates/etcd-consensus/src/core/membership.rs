@@ -34,8 +34,8 @@ impl Core {
     /// Applies a committed configuration change. Call it in log order, before any later entry is applied. If
     /// the state machine refuses a change, do not call this.
     ///
-    /// If the change removes the leader from the voters, the leader steps down at once: raft 0.7.0 would
-    /// panic.
+    /// If the change removes the leader from the voters, the leader steps down at once, because raft 0.7.0 does
+    /// not. The other voters then start an election without waiting for a timeout.
     ///
     /// # Errors
     /// If the change is invalid. The configuration stays the same.
@@ -66,7 +66,7 @@ impl Core {
         if !self.is_leader() {
             return Err(TransferError::NotLeader);
         }
-        if !self.raw.raft.prs().conf().voters().contains(to) {
+        if !self.is_voter(to) {
             return Err(TransferError::NotVoter(to));
         }
         self.raw.transfer_leader(to);
@@ -84,11 +84,21 @@ impl Core {
         }
         let superseded = self.installing.is_some() || self.raw.snap().is_some();
         if !superseded {
+            let leader = self.raw.raft.leader_id;
+            let was_voter = self.is_voter(leader);
             self.raw.apply_conf_change(&change).map_err(refused)?;
             self.step_down_unless_voter();
+            if was_voter && !self.is_voter(leader) {
+                // It did not transfer its leadership: the attempt failed, or it is a member of Go's etcd.
+                self.report_ended(leader);
+            }
         }
         self.raw.mut_store().conf_state = state.clone();
         Ok(conf::state_from_raft(state))
+    }
+
+    fn is_voter(&self, id: u64) -> bool {
+        self.raw.raft.prs().conf().voters().contains(id)
     }
 
     fn step_down_unless_voter(&mut self) {

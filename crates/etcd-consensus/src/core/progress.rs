@@ -35,6 +35,7 @@ impl Core {
 
     /// Reports that a message to member `id` could not be delivered.
     pub fn report_unreachable(&mut self, id: u64) {
+        self.contacts.lose(id);
         self.raw.report_unreachable(id);
     }
 

@@ -12,6 +12,7 @@ use crate::convert::{entry, message};
 impl Core {
     /// Returns the next work to do, or `None` if there is none until the next input.
     pub fn take_output(&mut self) -> Option<Output> {
+        self.propose_held_change();
         self.begin_heartbeat_round();
         self.announce_early();
         if !self.raw.has_ready() {

@@ -26,17 +26,12 @@ impl Core {
         }
     }
 
-    /// Returns the voter with the most durable entries, if a quorum has more than this leader. The others must win the
-    /// election alone, because this member cannot store its vote.
+    /// Returns the successor, if it and a quorum of connected voters have more durable entries than this leader. The
+    /// others must win the election alone, because this member cannot store its vote.
     fn voter_with_faster_disk(&self) -> Option<u64> {
         let raft = &self.raw.raft;
-        let ahead = || {
-            let voters = raft.prs().iter().filter(|(id, _)| raft.prs().conf().voters().contains(**id));
-            voters
-                .map(|(id, voter)| (voter.matched, *id))
-                .filter(|(index, _)| *index > raft.raft_log.persisted)
-        };
-        let (_, best) = ahead().max()?;
-        raft.prs().has_quorum(&ahead().map(|(_, id)| id).collect()).then_some(best)
+        let ahead = || self.connected_voters().filter(|voter| voter.matched > raft.raft_log.persisted);
+        let has_quorum = raft.prs().has_quorum(&ahead().map(|voter| voter.id).collect());
+        self.successor().filter(|best| has_quorum && ahead().any(|voter| voter.id == *best))
     }
 }

@@ -92,7 +92,10 @@ impl Core {
         let passive = self.raw.raft.state == raft::StateRole::Follower && self.transfer.is_none();
         AwaitedReports {
             persisted: !passive || self.installing.is_some() || log.committed > log.persisted,
-            applied: self.transfer.is_some() || self.installing.is_some() || self.is_overloaded(),
+            applied: self.transfer.is_some()
+                || self.held_change.is_some()
+                || self.installing.is_some()
+                || self.is_overloaded(),
         }
     }
 

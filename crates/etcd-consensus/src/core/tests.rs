@@ -10,6 +10,7 @@ use super::*;
 use crate::bootstrap;
 use output::{Output, Persist, ReadState};
 
+mod held_change;
 mod hostile;
 mod idle;
 mod lost_leader;
@@ -18,6 +19,7 @@ mod reads;
 mod replication;
 mod rules;
 mod stalled_log;
+mod successor;
 
 /// One core, and the state of its driver.
 pub(super) struct Node {
@@ -129,18 +131,20 @@ impl Net {
 
     /// Runs until there is nothing left to do. Commit indexes are not announced.
     pub(super) fn settle_without_announcing(&mut self) {
-        loop {
-            for node in self.nodes.values_mut() {
-                self.inbox.extend(node.pump());
-            }
-            let Some(message) = self.inbox.pop_front() else { return };
-            if self.cut.contains(&message.from) || self.cut.contains(&message.to) {
-                continue;
-            }
-            if let Some(node) = self.nodes.get_mut(&message.to) {
-                let _ = node.core.step(message);
-            }
+        while self.deliver_one() {}
+    }
+
+    /// Carries out the outputs of all members, and delivers one message. Returns whether there was one.
+    pub(super) fn deliver_one(&mut self) -> bool {
+        for node in self.nodes.values_mut() {
+            self.inbox.extend(node.pump());
         }
+        let Some(message) = self.inbox.pop_front() else { return false };
+        let is_cut = self.cut.contains(&message.from) || self.cut.contains(&message.to);
+        if let Some(node) = self.nodes.get_mut(&message.to).filter(|_| !is_cut) {
+            let _ = node.core.step(message);
+        }
+        true
     }
 
     pub(super) fn elect(&mut self, id: u64) {

@@ -19,6 +19,8 @@ pub(crate) enum Control {
     SnapshotReport { id: u64, delivered: bool },
     /// Transfer leadership.
     Transfer { to: u64, reply: oneshot::Sender<Result<(), TransferError>> },
+    /// Return the best voter for a transfer.
+    Successor { reply: oneshot::Sender<Option<u64>> },
     /// Return the leader's knowledge about its followers.
     Progress { reply: oneshot::Sender<Option<Vec<Progress>>> },
     /// Let this number of ticks pass at once.

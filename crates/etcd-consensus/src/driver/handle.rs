@@ -125,8 +125,8 @@ impl Raft {
         self.inner.shared.since_tick() <= self.inner.tick * 3
     }
 
-    /// Proposes a configuration change. If another change is in progress, raft replaces it by an empty entry,
-    /// and its id never reaches the state machine.
+    /// Proposes a configuration change. If the previous change is not committed yet, raft replaces this one by an
+    /// empty entry, and its id never reaches the state machine.
     ///
     /// # Errors
     /// If the change was not proposed.
@@ -184,6 +184,13 @@ impl Raft {
         self.control(Control::Transfer { to, reply }).map_err(|_| HandOverError::Stopped)?;
         let outcome = answer.await.map_err(|_| HandOverError::Stopped)?;
         outcome.map_err(|source| HandOverError::Refused { source })
+    }
+
+    /// Returns the best voter for [`Raft::transfer_leader`]; see [`Core::successor`](crate::Core::successor).
+    pub async fn successor(&self) -> Option<u64> {
+        let (reply, answer) = oneshot::channel();
+        self.control(Control::Successor { reply }).ok()?;
+        answer.await.ok().flatten()
     }
 
     /// Returns the leader's knowledge about all members, or `None` if this member is not the leader or stops.

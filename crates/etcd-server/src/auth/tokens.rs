@@ -4,13 +4,13 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use aws_lc_rs::rand::SystemRandom;
 use etcd_apply::AuthEvent;
 use etcd_auth::{
     Identity, Jwt, JwtOptions, KeyError, OptionsError, SignError, SimpleTokens, TokenOptions, VerifiedToken,
 };
 use parking_lot::RwLock;
 use rand::distr::{Alphabetic, SampleString as _};
-use aws_lc_rs::rand::SystemRandom;
 use tracing::{error, warn};
 
 /// The number of letters in a simple token.

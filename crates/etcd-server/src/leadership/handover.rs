@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use etcd_consensus::Raft;
 use etcd_membership::MemberId;
+use tokio::time::timeout;
 use tracing::{info, warn};
 
 use crate::engine::Engine;
@@ -10,39 +12,45 @@ use crate::engine::Engine;
 /// The maximum time that the transfer can delay the stop.
 const LIMIT: Duration = Duration::from_secs(2);
 
+/// The interval at which the successor is chosen again. It may end during the transfer.
+const INTERVAL: Duration = Duration::from_millis(50);
+
 /// Transfers the leadership to another voter, if this member is the leader.
 pub(crate) async fn hand_over(engine: &Engine, local: MemberId) {
-    let raft = &engine.raft;
-    if raft.status().leader != local.get() {
+    if engine.raft.status().leader != local.get() {
         info!("skipped leadership transfer; local server is not leader");
         return;
     }
-    let Some(successor) = successor(engine, local).await else {
+    if engine.cluster.get().voters().count() < 2 {
         info!("skipped leadership transfer for single voting member cluster");
         return;
-    };
-    info!(from = %local, to = %successor, "leadership transfer starting");
-    if let Err(error) = raft.transfer_leader(successor.get()).await {
-        warn!(to = %successor, %error, "leadership transfer failed");
-        return;
     }
-    let mut leader = raft.leadership();
-    let is_done = leader.wait_for(|leadership| leadership.leader != local.get() && leadership.leader != 0);
-    match tokio::time::timeout(LIMIT, is_done).await {
-        Ok(Ok(_)) => info!(to = %successor, "leadership transfer finished"),
-        _ => warn!(to = %successor, "leadership transfer failed: timed out"),
+    match timeout(LIMIT, transfer(&engine.raft, local)).await {
+        Ok(Some(leader)) => info!(to = %leader, "leadership transfer finished"),
+        Ok(None) => warn!("leadership transfer failed: no other voter is connected"),
+        Err(_elapsed) => warn!("leadership transfer failed: timed out"),
     }
 }
 
-/// Returns the voter with the most entries. Voters with a recent response are preferred. There may be none, because
-/// the leader regularly resets this information.
-async fn successor(engine: &Engine, local: MemberId) -> Option<MemberId> {
-    let progress = engine.raft.progress().await?;
-    let cluster = engine.cluster.get();
-    progress
-        .into_iter()
-        .filter(|member| member.id != local.get())
-        .filter(|member| cluster.voters().any(|voter| voter.id.get() == member.id))
-        .max_by_key(|member| (member.active, member.matched))
-        .map(|member| MemberId::new(member.id))
+/// Returns the new leader, or `None` if there is no successor.
+async fn transfer(raft: &Raft, local: MemberId) -> Option<MemberId> {
+    let mut leadership = raft.leadership();
+    let mut target = None;
+    loop {
+        match raft.successor().await {
+            Some(to) => {
+                if target.replace(to) != Some(to) {
+                    info!(from = %local, to = %MemberId::new(to), "leadership transfer starting");
+                }
+                // An error means that the election has begun.
+                let _not_leader = raft.transfer_leader(to).await;
+            }
+            None if raft.progress().await.is_some() => return None,
+            None => {}
+        }
+        let elected = leadership.wait_for(|now| now.leader != local.get() && now.leader != 0);
+        if let Ok(elected) = timeout(INTERVAL, elected).await {
+            return elected.ok().map(|now| MemberId::new(now.leader));
+        }
+    }
 }

@@ -15,6 +15,8 @@ fn rule_appends_are_never_batched_by_raft() {
 fn rule_a_leader_that_removes_itself_steps_down() {
     let mut net = Net::new(3);
     net.elect(1);
+    // Without a successor, the leader does not transfer its leadership first.
+    (2..=3).for_each(|id| net.core(1).report_ended(id));
     net.core(1).propose_conf_change(&change(raftpb::ConfChangeType::ConfChangeRemoveNode, 1)).unwrap();
     net.settle();
     assert!(!net.core(1).is_leader());
@@ -147,6 +149,8 @@ fn rule_no_election_with_a_log_that_is_not_durable() {
     // durable.
     let mut net = Net::new(2);
     net.elect(1);
+    // Without a successor, the leader does not transfer its leadership first.
+    net.core(1).report_ended(2);
     net.core(1).propose_conf_change(&change(raftpb::ConfChangeType::ConfChangeRemoveNode, 1)).unwrap();
     net.settle();
     net.nodes.get_mut(&2).unwrap().slow_disk = true;

@@ -44,3 +44,18 @@ fn a_slow_disk_has_not_stalled() {
     }
     assert!(net.core(1).is_leader());
 }
+
+#[test]
+fn a_dead_voter_is_not_chosen_and_does_not_count_for_the_quorum() {
+    let mut net = stalled(5, &[1]);
+    net.cut.insert(5);
+    net.core(1).report_ended(5);
+    net.tick(options(1).election_ticks);
+    assert!(net.core(4).is_leader());
+
+    let mut net = stalled(3, &[1]);
+    net.cut.insert(3);
+    net.core(1).report_ended(3);
+    net.tick(3 * options(1).election_ticks);
+    assert!(net.core(1).is_leader());
+}

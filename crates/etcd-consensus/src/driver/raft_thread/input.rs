@@ -77,6 +77,9 @@ impl<S: 'static> RaftThread<S> {
             Control::Transfer { to, reply } => {
                 let _ = reply.send(self.core.transfer_leader(to));
             }
+            Control::Successor { reply } => {
+                let _ = reply.send(self.core.successor());
+            }
             Control::Progress { reply } => {
                 let _ = reply.send(self.progress());
             }

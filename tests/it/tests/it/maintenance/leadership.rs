@@ -59,6 +59,27 @@ fn a_leader_with_a_stalled_disk_hands_over() {
 }
 
 #[test]
+fn a_stopping_leader_chooses_a_follower_that_is_running() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: etcd 3.4 has other log lines");
+        return;
+    }
+    let mut cluster = start(cluster(5));
+    cluster.wait_for_names();
+    let leader = cluster.wait_for_leader().unwrap();
+    let id = |member: usize| {
+        let metrics = cluster.member(member).probe().metrics().unwrap();
+        u64::from_str_radix(metrics.server_id().unwrap(), 16).unwrap()
+    };
+    // All logs are equal, so this follower would be the successor.
+    let dead = (0..5).filter(|member| *member != leader).max_by_key(|member| id(*member)).unwrap();
+    cluster.kill(dead).unwrap();
+    cluster.stop(leader).unwrap();
+    let log = std::fs::read_to_string(cluster.member(leader).log()).unwrap();
+    assert!(log.contains("leadership transfer finished"), "{log}");
+}
+
+#[test]
 fn a_downgrade_is_validated_started_and_canceled() {
     if is_go_3_4() {
         return;

@@ -5,6 +5,7 @@ mod json;
 mod life;
 mod recovery;
 mod refusals;
+mod sequences;
 mod under_load;
 
 use etcd_it::{DEADLINE, Server};
