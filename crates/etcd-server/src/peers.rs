@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use etcd_consensus::Raft;
 use etcd_http::{Routes, Workers};
-use etcd_membership::Urls;
+use etcd_membership::{ClusterId, Urls};
 use etcd_tls::Tls;
-use etcd_transport::{Identity, PeerClient, Transport, port_options};
+use etcd_transport::{Identity, PeerClient, Transport, only_for_cluster, port_options};
 use prometheus_client::registry::Registry;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -85,6 +85,7 @@ pub(crate) struct Peers {
     pub(crate) mismatch: Arc<watch::Sender<Option<Mismatch>>>,
     /// Options of the peer port without TLS.
     port: etcd_http::Options,
+    cluster: ClusterId,
     tls: MemberTls,
     local_address: Option<IpAddr>,
     tasks: JoinSet<()>,
@@ -129,6 +130,7 @@ impl Peers {
             transport,
             mismatch,
             port: settings.port(),
+            cluster: known.cluster_id(),
             tls: tls.clone(),
             local_address: settings.local_address,
             tasks: JoinSet::new(),
@@ -138,8 +140,8 @@ impl Peers {
 
     /// Serves the peer port until [`Peers::stop`].
     pub(crate) fn serve(&mut self, ports: Vec<PeerPort>, replica: ServerReplica) {
-        let router = self.transport.router().merge(port::router(replica.clone()));
-        let routes = Routes(router.merge(etcd_transport::lease_routes(Arc::new(replica))));
+        let calls = port::router(replica.clone()).merge(etcd_transport::lease_routes(Arc::new(replica)));
+        let routes = Routes(self.transport.router().merge(only_for_cluster(self.cluster, calls)));
         let secure = self.tls.secure_peer_port(self.port.clone());
         for PeerPort { listener, is_tls, address, file } in ports {
             info!(address, is_tls, "serving peer traffic");
@@ -154,7 +156,9 @@ impl Peers {
 
     /// Returns a client for requests to other members. It uses the certificates of this member.
     pub(crate) fn client(&self) -> PeerClient {
-        PeerClient::new(Some(self.tls.peer())).with_local_address(self.local_address)
+        PeerClient::new(Some(self.tls.peer()))
+            .with_local_address(self.local_address)
+            .with_cluster(self.cluster)
     }
 
     /// Stops accepting connections from members. Open streams continue until [`Peers::stop`].

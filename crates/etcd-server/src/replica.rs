@@ -162,10 +162,6 @@ impl ServerReplica {
         &self.0.range_times
     }
 
-    pub(crate) fn cluster_id(&self) -> ClusterId {
-        self.0.cluster_id
-    }
-
     /// Waits until this member is up to date, unless the read is `serializable`. Then waits until the client has read
     /// most of its previous responses.
     pub(crate) async fn barrier(&self, serializable: bool) -> Result<(), Error> {

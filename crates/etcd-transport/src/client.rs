@@ -1,4 +1,4 @@
-//! Requests to other members before this one belongs to the cluster.
+//! Single requests to other members, also before this one belongs to the cluster.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -7,14 +7,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use etcd_membership::{ClusterId, Member};
 use etcd_tls::Tls;
-use http::{HeaderMap, Method, Request, StatusCode};
+use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::Full;
+use hyper::body::Incoming;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use crate::exchange::{Exchange, ExchangeError, host};
-use crate::identity::{CLUSTER_ID, text};
+use crate::identity::{CLUSTER_ID, insert, text};
 use crate::net::Connector;
+use crate::same_cluster;
 use crate::url::{PeerUrl, UrlError};
 
 /// The maximum size of a response. It is enough for several thousand members.
@@ -67,18 +69,26 @@ pub struct Versions {
 pub struct PeerClient {
     tls: Option<Arc<Tls>>,
     local_address: Option<IpAddr>,
+    cluster: Option<ClusterId>,
 }
 
 impl PeerClient {
     /// Creates a client. Without `tls` it cannot use https URLs.
     pub fn new(tls: Option<Arc<Tls>>) -> Self {
-        Self { tls, local_address: None }
+        Self { tls, local_address: None, cluster: None }
     }
 
     /// Sets the local address of connections. Without it, the operating system selects one.
     #[must_use]
     pub fn with_local_address(self, local_address: Option<IpAddr>) -> Self {
         Self { local_address, ..self }
+    }
+
+    /// Sets the cluster of the caller. Requests then contain its id, and a response of another cluster is an error. Only
+    /// [`PeerClient::fetch_members`] still accepts it.
+    #[must_use]
+    pub fn with_cluster(self, cluster: ClusterId) -> Self {
+        Self { cluster: Some(cluster), ..self }
     }
 
     /// Returns the id and the members of the cluster that the member at `url` belongs to.
@@ -90,7 +100,8 @@ impl PeerClient {
         url: &str,
         patience: Duration,
     ) -> Result<(ClusterId, Vec<Member>), FetchError> {
-        let (headers, body) = self.get(url, "/members", patience).await?;
+        let of_any_cluster = Self { cluster: None, ..self.clone() };
+        let (headers, body) = of_any_cluster.get(url, "/members", patience).await?;
         let answer = |reason: String| FetchError::Answer { url: url.to_owned(), reason };
         let members = serde_json::from_slice::<Option<Vec<Member>>>(&body)
             .map_err(|error| answer(error.to_string()))?
@@ -129,7 +140,7 @@ impl PeerClient {
         self.ask(url, path, Bytes::new(), patience).await
     }
 
-    pub(crate) fn connector(&self, patience: Duration) -> Connector {
+    fn connector(&self, patience: Duration) -> Connector {
         Connector {
             tls: self.tls.clone(),
             local_address: self.local_address,
@@ -147,7 +158,17 @@ impl PeerClient {
         patience: Duration,
     ) -> Result<(HeaderMap, Bytes), FetchError> {
         let peer = PeerUrl::parse(url).map_err(FetchError::Url)?;
-        match timeout(patience, exchange(&self.connector(patience), &peer, path, question)).await {
+        let mut request = Request::new(Full::new(question));
+        *request.uri_mut() = path.parse().unwrap_or_default();
+        let exchange = async {
+            let (mut exchange, response) = self.send(&peer, request, patience).await?;
+            if response.status() != StatusCode::OK {
+                return Err(exchange.refusal(response).await);
+            }
+            let (head, body) = response.into_parts();
+            Ok((head.headers, exchange.read(body, BODY_LIMIT).await?))
+        };
+        match timeout(patience, exchange).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(error @ (ExchangeError::Dial(_) | ExchangeError::Http(_)))) => {
                 Err(FetchError::Unreachable { url: url.to_owned(), reason: error.to_string() })
@@ -159,24 +180,23 @@ impl PeerClient {
             }
         }
     }
-}
 
-async fn exchange(
-    connector: &Connector,
-    url: &PeerUrl,
-    path: &str,
-    question: Bytes,
-) -> Result<(HeaderMap, Bytes), ExchangeError> {
-    let mut exchange = Exchange::open(connector, url).await?;
-    let mut request = Request::new(Full::new(question));
-    *request.method_mut() = Method::GET;
-    *request.uri_mut() = path.parse().unwrap_or_default();
-    host(request.headers_mut(), url);
-    let response = exchange.send(request).await?;
-    if response.status() != StatusCode::OK {
-        return Err(exchange.refusal(response).await);
+    /// Sends `request` on a new connection, and returns the connection and the start of the response.
+    pub(crate) async fn send(
+        &self,
+        url: &PeerUrl,
+        mut request: Request<Full<Bytes>>,
+        patience: Duration,
+    ) -> Result<(Exchange<Full<Bytes>>, Response<Incoming>), ExchangeError> {
+        host(request.headers_mut(), url);
+        if let Some(cluster) = self.cluster {
+            insert(request.headers_mut(), CLUSTER_ID, &cluster.to_string());
+        }
+        let mut exchange = Exchange::open(&self.connector(patience), url).await?;
+        let response = exchange.send(request).await?;
+        if let Some(cluster) = self.cluster {
+            same_cluster::check(cluster, response.headers())?;
+        }
+        Ok((exchange, response))
     }
-    let (head, body) = response.into_parts();
-    let body = exchange.read(body, BODY_LIMIT).await?;
-    Ok((head.headers, body))
 }

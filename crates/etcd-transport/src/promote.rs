@@ -5,14 +5,13 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use etcd_membership::{ChangeError, Member, MemberId};
 use http::{HeaderValue, Method, Request, StatusCode, header};
-use http_body_util::Empty;
+use http_body_util::Full;
 use tokio::time::timeout;
 
 use crate::PeerClient;
-use crate::exchange::{Exchange, ExchangeError, host};
+use crate::exchange::ExchangeError;
 use crate::url::{PeerUrl, UrlError};
 
 /// The path of the request. The decimal id of the learner follows.
@@ -56,17 +55,15 @@ impl PeerClient {
         patience: Duration,
     ) -> Result<Vec<Member>, PromoteError> {
         let peer = PeerUrl::parse(url)?;
-        let connector = self.connector(patience);
-        let mut request = Request::new(Empty::<Bytes>::new());
+        let mut request = Request::new(Full::default());
         *request.method_mut() = Method::POST;
         *request.uri_mut() = format!("{PROMOTE_PATH}{}", id.get()).parse().unwrap_or_default();
-        host(request.headers_mut(), &peer);
         if let Some(token) = token.and_then(|token| HeaderValue::from_str(token).ok()) {
             request.headers_mut().insert(header::AUTHORIZATION, token);
         }
         let answered = async {
-            let mut exchange = Exchange::open(&connector, &peer).await?;
-            let (head, body) = exchange.send(request).await?.into_parts();
+            let (mut exchange, response) = self.send(&peer, request, patience).await?;
+            let (head, body) = response.into_parts();
             Ok::<_, ExchangeError>((head.status, exchange.read(body, ANSWER_LIMIT).await?))
         };
         match timeout(patience, answered).await {

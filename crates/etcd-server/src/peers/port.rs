@@ -8,12 +8,10 @@ use axum::{Json, Router};
 use etcd_api::{Access, Accounts as _, Credentials, Error, KeyspaceHash, MembersError, Replica as _};
 use etcd_membership::{ChangeError, Member, MemberId};
 use etcd_transport::{HASH_KV_PATH, HashKvAnswer, HashKvHeader, PROMOTE_PATH, PeerHashKvRequest};
-use http::{Extensions, HeaderMap, StatusCode, header};
+use http::{Extensions, HeaderMap, StatusCode};
 use tracing::warn;
 
 use crate::replica::ServerReplica;
-
-const CLUSTER_ID: &str = "x-etcd-cluster-id";
 
 /// Returns the routes for `replica`.
 pub(crate) fn router(replica: ServerReplica) -> Router {
@@ -32,13 +30,9 @@ const MAX_BODY_BYTES: usize = 4 << 10;
 ///
 /// # Source
 /// etcd `server/etcdserver/corrupt.go`, hashKVHandler.
-async fn hash_kv(State(replica): State<ServerReplica>, headers: HeaderMap, body: Bytes) -> Response {
-    let cluster_id = replica.cluster_id().to_string();
-    if headers.get(CLUSTER_ID).is_some_and(|theirs| theirs.as_bytes() != cluster_id.as_bytes()) {
-        return text(StatusCode::PRECONDITION_FAILED, &replica, "cluster ID mismatch\n".to_owned());
-    }
+async fn hash_kv(State(replica): State<ServerReplica>, body: Bytes) -> Response {
     let Ok(question) = serde_json::from_slice::<PeerHashKvRequest>(&body) else {
-        return text(StatusCode::BAD_REQUEST, &replica, "error unmarshalling request\n".to_owned());
+        return (StatusCode::BAD_REQUEST, "error unmarshalling request\n").into_response();
     };
     match replica.hash_kv(question.revision).await {
         Ok(found) => {
@@ -53,7 +47,7 @@ async fn hash_kv(State(replica): State<ServerReplica>, headers: HeaderMap, body:
             Json(HashKvAnswer { header, hash, compact_revision, hash_revision }).into_response()
         }
         // The other member parses the reason from this text.
-        Err(error) => text(StatusCode::BAD_REQUEST, &replica, format!("{error}\n")),
+        Err(error) => (StatusCode::BAD_REQUEST, format!("{error}\n")).into_response(),
     }
 }
 
@@ -68,7 +62,7 @@ async fn promote(
     headers: HeaderMap,
 ) -> Response {
     let Ok(number) = id.parse::<u64>() else {
-        return text(StatusCode::NOT_FOUND, &replica, format!("member {id} not found in cluster\n"));
+        return (StatusCode::NOT_FOUND, format!("member {id} not found in cluster\n")).into_response();
     };
     match promote_as_client(&replica, MemberId::new(number), &headers).await {
         Ok(members) => Json(members).into_response(),
@@ -86,7 +80,7 @@ async fn promote(
                 ) => StatusCode::FORBIDDEN,
                 _ => StatusCode::INTERNAL_SERVER_ERROR,
             };
-            text(status, &replica, format!("{error}\n"))
+            (status, format!("{error}\n")).into_response()
         }
     }
 }
@@ -107,19 +101,10 @@ async fn promote_as_client(
 /// etcd `server/etcdserver/server.go` downgradeEnabledHandler.
 async fn downgrade_enabled(State(replica): State<ServerReplica>) -> Response {
     match replica.is_downgrading().await {
-        Ok(enabled) => text(StatusCode::OK, &replica, enabled.to_string()),
+        Ok(enabled) => (StatusCode::OK, enabled.to_string()).into_response(),
         Err(error) => {
             let reason = format!("failed linearized read: {error}\n");
-            text(StatusCode::INTERNAL_SERVER_ERROR, &replica, reason)
+            (StatusCode::INTERNAL_SERVER_ERROR, reason).into_response()
         }
     }
-}
-
-fn text(status: StatusCode, replica: &ServerReplica, text: String) -> Response {
-    let mut headers = HeaderMap::new();
-    headers.insert(header::CONTENT_TYPE, header::HeaderValue::from_static("text/plain"));
-    if let Ok(id) = replica.cluster_id().to_string().parse() {
-        headers.insert(CLUSTER_ID, id);
-    }
-    (status, headers, text).into_response()
 }

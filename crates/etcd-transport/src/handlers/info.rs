@@ -30,7 +30,7 @@ pub(super) async fn version(State(port): State<Arc<Port>>, method: Method) -> Re
         storage: shared.node.storage_version().unwrap_or_else(|| "unknown".to_owned()),
         own: shared.identity.server_version.clone(),
     };
-    encode(&versions, "")
+    port.identified(encode(&versions, ""))
 }
 
 pub(super) async fn probing() -> Response {

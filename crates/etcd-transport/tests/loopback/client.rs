@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use etcd_membership::{ClusterId, MemberId};
 use etcd_transport::{FetchError, PeerClient};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
@@ -29,6 +30,31 @@ async fn members_and_versions_are_returned() {
     let (status, _, body) = ask(member.address, "GET /raft/probing", &[], b"").await;
     assert_eq!(status, 200);
     assert!(body.starts_with(r#"{"OK":true,"Now":"2"#), "{body}");
+    member.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_response_of_another_cluster_is_an_error() {
+    let member = TestMember::start(1).await;
+    let of = |cluster| PeerClient::new(None).with_cluster(cluster);
+    of(CLUSTER).fetch_version(&member.url(), PATIENCE).await.unwrap();
+    let foreign = of(ClusterId::new(0x2000));
+    assert_eq!(foreign.fetch_members(&member.url(), PATIENCE).await.unwrap().0, CLUSTER);
+    // Like Go's etcd 3.7.1 for most paths, this peer ignores the id in the request.
+    let careless = |status: &str, body: &str| {
+        let head = format!("HTTP/1.1 {status}\r\nX-Etcd-Cluster-ID: 1000\r\nContent-Length: {}", body.len());
+        answering(format!("{head}\r\n\r\n{body}").into_bytes())
+    };
+    let (hash, downgrade) = (careless("200 OK", "{}").await, careless("200 OK", "true").await);
+    let promotion = careless("404 Not Found", "membership: ID not found").await;
+    for error in [
+        foreign.fetch_version(&member.url(), PATIENCE).await.unwrap_err().to_string(),
+        foreign.fetch_hash_kv(&hash, 0, PATIENCE).await.unwrap_err().to_string(),
+        foreign.fetch_downgrade_enabled(&downgrade, PATIENCE).await.unwrap_err().to_string(),
+        foreign.promote(&promotion, MemberId::new(7), None, PATIENCE).await.unwrap_err().to_string(),
+    ] {
+        assert!(error.contains("cluster ID mismatch"), "{error}");
+    }
     member.stop().await;
 }
 

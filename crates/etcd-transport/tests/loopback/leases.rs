@@ -14,14 +14,16 @@ use etcd_proto::etcdserverpb::{
 };
 use etcd_proto::leasepb::LeaseInternalRequest;
 use etcd_proto::prost::Message as _;
-use etcd_transport::{LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes, port_options};
+use etcd_transport::{
+    LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes, only_for_cluster, port_options,
+};
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use crate::raw::ask;
-use crate::support::{TestMember, silent};
+use crate::support::{CLUSTER, TestMember, silent};
 
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -56,7 +58,7 @@ impl LeaseNode for Book {
 }
 
 async fn leader(drain: &CancellationToken, port: etcd_http::Options) -> SocketAddr {
-    listen(lease_routes(Arc::new(Book)), drain, port).await
+    listen(only_for_cluster(CLUSTER, lease_routes(Arc::new(Book))), drain, port).await
 }
 
 async fn listen(routes: Router, drain: &CancellationToken, port: etcd_http::Options) -> SocketAddr {
@@ -221,5 +223,17 @@ async fn a_leader_without_batches_gets_single_requests() {
         assert_eq!(batches.load(Ordering::Relaxed), 1);
     }
     drain.cancel();
+    member.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn another_cluster_does_not_say_that_a_lease_has_expired() {
+    let (drain, member) = (CancellationToken::new(), TestMember::start(1).await);
+    let routes = only_for_cluster(etcd_membership::ClusterId::new(0x2000), lease_routes(Arc::new(Book)));
+    let url = format!("http://{}", listen(routes, &drain, port_options()).await);
+    let outcome = member.transport.lease_client().renew(&url, 1, PATIENCE).await;
+    let is_refused =
+        matches!(&outcome, Err(LeaseRequestError::Failed(text)) if text.ends_with("cluster ID mismatch"));
+    assert!(is_refused, "{outcome:?}");
     member.stop().await;
 }

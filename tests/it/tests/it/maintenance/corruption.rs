@@ -4,9 +4,9 @@ use std::ops::{Bound, ControlFlow};
 use std::path::Path;
 
 use etcd_client::{AlarmAction, AlarmType, Error};
-use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, is_go_3_4, runtime, start};
+use etcd_it::{Ctl, DEADLINE, Scratch, Server, TestCluster, cluster, is_go_3_4, runtime, start};
 use etcd_storage::{Batch, Bucket, Options, Storage};
-use etcd_testkit::wait_until;
+use etcd_testkit::{MemberSpec, wait_until};
 use tonic::Code;
 
 use crate::load::connect;
@@ -142,4 +142,33 @@ fn the_leader_finds_different_data_and_stops_all_writes() {
     let explained = Ctl::ours(&urls).run(&["explain"]);
     assert_eq!(explained.code, Some(2), "{explained:?}");
     assert!(explained.stdout.contains("have different data at the same revision"), "{explained:?}");
+}
+
+/// etcd 3.7.1 sends its cluster id with the request for the hash (`server/etcdserver/corrupt.go`, HashByRev).
+#[test]
+fn a_member_of_another_cluster_at_the_url_of_a_peer_raises_no_alarm() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: etcd 3.4 raises the alarm");
+        return;
+    }
+    let mut cluster = start(cluster(3).argument("--experimental-corrupt-check-time=1s"));
+    cluster.wait_for_names();
+    let leader = cluster.wait_for_leader().unwrap();
+    let ours = Ctl::ours(&[&cluster.client_urls()[leader]]);
+    assert_eq!(ours.ok(&["put", "k", "ours"]), "OK\n");
+    let replaced = (leader + 1) % 3;
+    cluster.kill(replaced).unwrap();
+    let scratch = Scratch::new();
+    let spec = MemberSpec { data_dir: scratch.join("other"), ..cluster.member(replaced).spec().clone() };
+    let mut other = Server::start(&scratch, spec.arguments(std::slice::from_ref(&spec), "another-cluster"));
+    other.wait_for_output("ready to serve client requests");
+    assert_eq!(Ctl::ours(&[spec.client_url()]).ok(&["put", "k", "theirs"]), "OK\n");
+    let log = cluster.member(leader).log();
+    let checks = || std::fs::read_to_string(log).unwrap().matches("finished peer corruption check").count();
+    let before = checks();
+    let checked = wait_until("two more checks", DEADLINE, || {
+        if checks() >= before + 2 { Ok(()) } else { Err(ours.ok(&["alarm", "list"])) }
+    });
+    checked.unwrap();
+    assert_eq!(ours.ok(&["alarm", "list"]), "");
 }
