@@ -55,7 +55,8 @@ impl Check {
     }
 }
 
-/// Reads any key, to check that reads are answered.
+/// Reads any key, to check that reads are answered. Unless the read is `serializable`, it first waits for the log: in
+/// Go's etcd, a log that hangs blocks such reads, and probes rely on that.
 pub(super) async fn read(shared: &Shared, serializable: bool) -> Result<(), Error> {
     let request = RangeRequest {
         key: Bytes::from_static(b"\0"),
@@ -64,11 +65,13 @@ pub(super) async fn read(shared: &Shared, serializable: bool) -> Result<(), Erro
         serializable,
         ..RangeRequest::default()
     };
-    let read = tokio::time::timeout(
-        shared.options.health_timeout,
-        complete(shared.replica.range(&Caller::Anonymous, request)),
-    );
-    match read.await {
+    let read = async {
+        if !serializable {
+            shared.replica.log_synced().await;
+        }
+        complete(shared.replica.range(&Caller::Anonymous, request)).await
+    };
+    match tokio::time::timeout(shared.options.health_timeout, read).await {
         // Health requests have no user. If a read is refused for this reason, the replica works.
         Ok(Ok(_) | Err(Error::UserEmpty | Error::PermissionDenied)) => Ok(()),
         Ok(Err(error)) => Err(error),

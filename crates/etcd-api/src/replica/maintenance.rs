@@ -9,7 +9,7 @@ use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest};
 
 use crate::Error;
 
-/// Maintenance of one member. The rules of [`crate::Replica`] apply. By default, all methods return
+/// Maintenance of one member. The rules of [`crate::Replica`] apply. By default, all methods that can fail return
 /// [`Error::NotAvailable`].
 #[async_trait]
 pub trait Maintenance: Send + Sync + 'static {
@@ -17,6 +17,10 @@ pub trait Maintenance: Send + Sync + 'static {
     async fn alarm(&self, _request: AlarmRequest) -> Result<Vec<AlarmMember>, Error> {
         Err(Error::NotAvailable("raising and clearing alarms"))
     }
+
+    /// Waits until the writes to the log that began before this call are durable. Health checks call this, with their
+    /// own timeout. By default, it returns at once.
+    async fn log_synced(&self) {}
 
     /// Returns the hash of all stored data, except the log position of this member.
     async fn hash(&self) -> Result<u32, Error> {

@@ -146,6 +146,12 @@ impl Raft {
         answer.await.map_err(|_| SubmitError::Stopped)
     }
 
+    /// Waits until the writes to the log that began before this call are durable. Reads do not wait for them, so only
+    /// this shows a disk that hangs. There is no timeout; drop the future to give up.
+    pub async fn log_synced(&self) {
+        self.inner.shared.log_synced().await;
+    }
+
     /// Handles messages from another member, in their order. If one is refused, the rest is dropped; Raft tolerates the
     /// loss.
     ///

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering, fence};
 use std::time::{Duration, Instant};
 
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tracing::error;
 
 use super::metrics::Metrics;
@@ -18,6 +18,10 @@ const NEVER: u64 = u64::MAX;
 pub(crate) struct Shared {
     /// The newest durable round. `wal` stores it before it sends the messages of the round.
     pub(crate) persisted: AtomicU64,
+    /// The newest round that was passed to `wal`.
+    pub(crate) submitted: AtomicU64,
+    /// Notified when `persisted` changes.
+    synced: Notify,
     /// The newest applied index. `apply` stores it.
     pub(crate) applied: AtomicU64,
     /// The inputs that need a turn; see [`Shared::set_awaited`].
@@ -59,6 +63,8 @@ impl Shared {
     pub(crate) fn new(leadership: Leadership, applied: u64) -> Self {
         Self {
             persisted: AtomicU64::new(0),
+            submitted: AtomicU64::new(0),
+            synced: Notify::new(),
             applied: AtomicU64::new(applied),
             awaits_persisted: AtomicBool::new(true),
             awaits_applied: AtomicBool::new(true),
@@ -102,6 +108,19 @@ impl Shared {
         self.persisted.store(round, Ordering::SeqCst);
         if self.awaits_persisted.load(Ordering::SeqCst) {
             self.notify();
+        }
+        self.synced.notify_waiters();
+    }
+
+    /// Waits until all rounds that were passed to `wal` before the call are durable.
+    pub(crate) async fn log_synced(&self) {
+        let round = self.submitted.load(Ordering::SeqCst);
+        loop {
+            let synced = self.synced.notified();
+            if self.persisted.load(Ordering::SeqCst) >= round {
+                return;
+            }
+            synced.await;
         }
     }
 

@@ -97,6 +97,10 @@ impl ServerReplica {
 
 #[async_trait]
 impl Maintenance for ServerReplica {
+    async fn log_synced(&self) {
+        self.0.raft.log_synced().await;
+    }
+
     async fn alarm(&self, request: AlarmRequest) -> Result<Vec<AlarmMember>, Error> {
         match self.propose_by(None, Request::Alarm(request)).await? {
             Response::Alarms(alarms) => Ok(alarms),

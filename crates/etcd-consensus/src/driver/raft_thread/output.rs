@@ -1,5 +1,6 @@
 //! Results of a turn: messages, rounds for the log, entries for the state machine.
 
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use etcd_failpoints::{Place, reach};
@@ -61,6 +62,7 @@ impl<S: 'static> RaftThread<S> {
             self.send(); // messages that another thread sends later must not arrive first
         }
         self.rounds.push_back(persist.round);
+        self.shared.submitted.store(persist.round, Ordering::Release);
         let _ = self.send_to_wal(wal_thread::Job::Round(persist));
     }
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use etcd_it::{cluster, is_go_3_4, runtime, start};
+use etcd_it::{Ctl, DEADLINE, cluster, is_go_3_4, runtime, start};
+use etcd_testkit::wait_until;
 use serde_json::Value;
 
 use crate::load::put_many;
@@ -117,4 +118,30 @@ fn health_and_version() {
             other => Err(format!("{other:?}")),
         })
         .unwrap();
+}
+
+/// In etcd 3.7.1, a log that hangs blocks linearizable reads, and no others (`tests/e2e/http_health_check_test.go`).
+#[test]
+fn a_single_member_whose_log_hangs_is_live_but_not_ready() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: etcd 3.4 was built without failpoints");
+        return;
+    }
+    let mut cluster = start(cluster(1));
+    cluster.wait_for_names();
+    let (url, failpoints) = (cluster.client_urls().remove(0), cluster.member(0).failpoints());
+    failpoints.set("walBeforeSync", "sleep(\"1h\")").unwrap();
+    let _write = Ctl::ours(&[&url]).spawn(&["put", "k", "v"]);
+    let hangs = wait_until("the sync to begin", DEADLINE, || match failpoints.count("walBeforeSync") {
+        Ok(1..) => Ok(()),
+        other => Err(format!("{other:?}")),
+    });
+    hangs.unwrap();
+    let statuses = std::thread::scope(|scope| {
+        let paths = ["/health", "/readyz", "/health?serializable=true", "/livez"];
+        let requests = paths.map(|path| format!("{url}{path}")).map(|url| scope.spawn(move || get(&url).0));
+        requests.map(|request| request.join().unwrap())
+    });
+    assert_eq!(statuses, [503, 503, 200, 200]);
+    cluster.kill(0).unwrap();
 }
