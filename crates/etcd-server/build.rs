@@ -1,4 +1,4 @@
-//! Records the compiler and the commit of the source for `--version`, and orders the code of release builds.
+//! Records the compiler and the commit of the source for `--version`.
 
 use std::path::Path;
 use std::process::Command;
@@ -15,40 +15,6 @@ fn main() {
     if head.is_file() {
         println!("cargo::rerun-if-changed={}", head.display());
     }
-    if variable("OPT_LEVEL") == "3" {
-        order_code(&rustc);
-    }
-}
-
-/// Puts the functions that a member uses side by side, so that less of the program is in memory.
-fn order_code(rustc: &str) {
-    println!("cargo::rerun-if-changed=code-order.ld");
-    let argument = format!("-T{}/code-order.ld", variable("CARGO_MANIFEST_DIR"));
-    if links_with(rustc, &argument) {
-        println!("cargo::rustc-link-arg-bins={argument}");
-    } else {
-        println!(
-            "cargo::warning=the linker cannot read code-order.ld, so etcd will use about 6 MB more memory"
-        );
-    }
-}
-
-/// Returns whether the linker accepts an argument. For example, mold and gold cannot extend their default script.
-fn links_with(rustc: &str, argument: &str) -> bool {
-    let directory = variable("OUT_DIR");
-    let source = Path::new(&directory).join("empty.rs");
-    let mut command = Command::new(rustc);
-    command.arg(&source).args(["--out-dir", &directory, "--target", &variable("TARGET")]);
-    command.args(variable("CARGO_ENCODED_RUSTFLAGS").split_terminator('\x1f'));
-    command.args(std::env::var("RUSTC_LINKER").map(|linker| format!("-Clinker={linker}")));
-    command.arg(format!("-Clink-arg={argument}"));
-    std::fs::write(&source, "fn main() {}")
-        .and_then(|()| command.status())
-        .is_ok_and(|status| status.success())
-}
-
-fn variable(name: &str) -> String {
-    std::env::var(name).unwrap_or_default()
 }
 
 fn output(program: &str, arguments: &[&str]) -> Option<String> {

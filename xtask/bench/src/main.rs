@@ -7,7 +7,6 @@
 
 mod beside;
 mod catch_up;
-mod code_order;
 mod compare;
 mod connection;
 mod echo;
@@ -44,7 +43,6 @@ fn main() -> ExitCode {
         Command::Failover(options) => failover::run(&options),
         Command::Memory(options) => memory::run(&options),
         Command::Suite(options) => suite::run(&options),
-        Command::CodeOrder(options) => code_order::run(&options),
         Command::Put(options) => compare::run(&options.into_put()),
         Command::Range(options) => compare::run(&options.into_range()),
         Command::Txn(options) => compare::run(&options.into_txn()),

@@ -55,8 +55,6 @@ pub(crate) enum Command {
     Failover(Failover),
     /// Run all loads of docs/benchmarks.md and print the tables as Markdown
     Suite(Suite),
-    /// Record which functions a member runs, and update their order in release builds; needs valgrind
-    CodeOrder(Run),
 }
 
 #[derive(Debug, Args)]
