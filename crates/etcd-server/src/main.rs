@@ -33,7 +33,6 @@ const VERSIONS: Versions<'_> = Versions {
 const PLATFORM: &str = if cfg!(target_arch = "aarch64") { "linux/arm64" } else { "linux/amd64" };
 
 fn main() -> ExitCode {
-    allocator::configure();
     let mut arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     if arguments.len() > 1 && arguments[0] == "config" && arguments[1] == "check" {
         arguments.drain(..2);
