@@ -4,6 +4,8 @@
 //! the generated code is committed, so that building needs no protobuf compiler. Byte fields are
 //! [`bytes::Bytes`], so that a decoded request shares the buffer it came in.
 //!
+//! The feature `clients` adds tonic's client for each service. There are no generated servers.
+//!
 //! Messages with passwords or tokens do not show them in `Debug`.
 //!
 //! This crate has no behaviour. Other crates define the meaning of the messages

@@ -60,6 +60,8 @@ fn generate(proto: &Path, out: &Path) -> anyhow::Result<()> {
         .bytes(".")
         .skip_debug(SECRETS)
         .build_transport(true)
+        .build_server(false)
+        .client_mod_attribute(".", r#"#[cfg(feature = "clients")]"#)
         .out_dir(out)
         .compile_fds(descriptors)
         .context("cannot generate Rust code")
