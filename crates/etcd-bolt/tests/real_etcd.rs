@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use common::{read, write};
 use etcd_bolt::Database;
+use etcd_testkit::foreign;
 
 /// A running etcd. It is killed when this is dropped.
 struct Etcd {
@@ -28,7 +29,7 @@ impl Etcd {
         let sockets = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let [client, peer] =
             sockets.map(|socket| format!("http://127.0.0.1:{}", socket.local_addr().unwrap().port()));
-        let child = Command::new("etcd")
+        let child = Command::new(foreign("etcd").unwrap())
             .args(["--listen-client-urls", &client, "--advertise-client-urls", &client])
             .args(["--listen-peer-urls", &peer, "--data-dir"])
             .arg(directory)
@@ -67,7 +68,7 @@ impl Drop for Etcd {
 }
 
 fn etcdctl(arguments: &[&str]) -> Command {
-    let mut command = Command::new("etcdctl");
+    let mut command = Command::new(foreign("etcdctl").unwrap());
     command.env("ETCDCTL_API", "3").args(arguments);
     command
 }
@@ -84,15 +85,8 @@ fn status(file: &Path) -> String {
     text.rsplit_once(',').expect("the size comes last").0.to_owned()
 }
 
-#[expect(clippy::print_stderr, reason = "reports skipped tests")]
 fn is_installed() -> bool {
-    let is_there =
-        ["etcd", "etcdctl"].iter().all(|name| Command::new(name).arg("--version").output().is_ok());
-    if !is_there {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI needs etcd and etcdctl");
-        eprintln!("SKIPPED: etcd and etcdctl are not on PATH (Debian's etcd-server and etcd-client)");
-    }
-    is_there
+    foreign("etcd").and_then(|_| foreign("etcdctl")).is_some()
 }
 
 #[test]

@@ -6,7 +6,7 @@
 #![expect(clippy::unwrap_used, reason = "tests and their helpers")]
 
 use std::net::TcpListener;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -17,21 +17,19 @@ use etcd_storage::Storage;
 /// A running etcd. It is killed on drop.
 struct Etcd {
     child: Child,
+    etcdctl: PathBuf,
     endpoint: String,
 }
 
 impl Etcd {
     /// Starts an etcd on two free ports. Returns `None` if the programs are not installed.
     fn start(dir: &Path) -> Option<Self> {
-        let probe = |program: &str| Command::new(program).arg("version").output().is_ok();
-        if !probe("etcdctl") || Command::new("etcd").arg("--version").output().is_err() {
-            return None;
-        }
+        let (etcd, etcdctl) = (etcd_testkit::foreign("etcd")?, etcd_testkit::foreign("etcdctl")?);
         let sockets = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let [client, peer] =
             sockets.map(|socket| format!("http://127.0.0.1:{}", socket.local_addr().unwrap().port()));
         let log = std::fs::File::create(dir.join("etcd.log")).unwrap();
-        let child = Command::new("etcd")
+        let child = Command::new(etcd)
             .args(["--name", "real", "--data-dir"])
             .arg(dir.join("data"))
             .args(["--listen-client-urls", &client, "--advertise-client-urls", &client])
@@ -41,7 +39,7 @@ impl Etcd {
             .stderr(log)
             .spawn()
             .unwrap();
-        let etcd = Self { child, endpoint: client };
+        let etcd = Self { child, etcdctl, endpoint: client };
         let deadline = Instant::now() + Duration::from_secs(30);
         while etcd.try_ctl(&["endpoint", "health"]).is_none() {
             let log = || std::fs::read_to_string(dir.join("etcd.log")).unwrap_or_default();
@@ -51,7 +49,7 @@ impl Etcd {
     }
 
     fn try_ctl(&self, args: &[&str]) -> Option<String> {
-        let mut command = Command::new("etcdctl");
+        let mut command = Command::new(&self.etcdctl);
         command.env("ETCDCTL_API", "3").args(["--endpoints", &self.endpoint]).args(args);
         let output = command.output().unwrap();
         output.status.success().then(|| String::from_utf8(output.stdout).unwrap())
@@ -135,17 +133,9 @@ impl Pair {
     }
 }
 
-/// Starts an empty pair. Returns `None` with a warning if etcd is not installed.
-#[expect(clippy::print_stderr, reason = "says what is not tested")]
+/// Starts an empty pair. Returns `None` if etcd is not installed.
 fn start(dir: &Path) -> Option<Pair> {
-    let Some(etcd) = Etcd::start(dir) else {
-        assert!(
-            std::env::var_os("CI").is_none_or(|value| value != "true"),
-            "etcd and etcdctl are not installed"
-        );
-        eprintln!("\n*** SKIPPED: etcd and etcdctl are not installed, no hash was compared ***\n");
-        return None;
-    };
+    let etcd = Etcd::start(dir)?;
     let storage = Storage::open(etcd_storage::Options::new(dir.join("db"))).unwrap();
     let (store, writer) = Store::open(storage, Options::default()).unwrap();
     Some(Pair { etcd, store, writer, mark: 0 })

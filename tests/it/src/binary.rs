@@ -1,6 +1,6 @@
 //! Finds the programs for the tests.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use std::sync::OnceLock;
 
@@ -76,34 +76,9 @@ pub fn peer_etcd() -> Option<PathBuf> {
         eprintln!("NOT TESTED: clusters of this server and Go's etcd");
         return None;
     }
-    let found = std::env::var_os("ETCD_PEER_BIN").map(PathBuf::from).filter(|path| is_file(path));
+    let found = std::env::var_os("ETCD_PEER_BIN").map(PathBuf::from).filter(|path| path.is_file());
     if found.is_none() {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI needs `cargo xtask peers`");
-        eprintln!("SKIPPED: there is no newer etcd; `cargo xtask peers` fetches one");
+        etcd_testkit::skip("there is no newer etcd; `cargo xtask peers` fetches one");
     }
     found
-}
-
-/// Finds a program of another project on `PATH`, such as `etcdctl`.
-///
-/// Returns `None` if it is not installed. The caller must return then. A line on stderr reports the skipped
-/// test.
-///
-/// # Panics
-/// If it is not installed and `CI=true`, because CI must run all tests.
-#[must_use]
-#[expect(clippy::print_stderr, reason = "reports a skipped test")]
-pub fn foreign(program: &str) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let found =
-        std::env::split_paths(&path).map(|directory| directory.join(program)).find(|file| is_file(file));
-    if found.is_none() {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI needs {program}, which is not on PATH");
-        eprintln!("SKIPPED: {program} is not on PATH (`.ci/run` names the package that has it)");
-    }
-    found
-}
-
-fn is_file(path: &Path) -> bool {
-    path.is_file()
 }

@@ -30,11 +30,12 @@ mod scratch;
 mod seed;
 mod server;
 
-pub use binary::{discovery_service, etcdctl, etcdutl, foreign, is_go_3_4, peer_etcd, server};
+pub use binary::{discovery_service, etcdctl, etcdutl, is_go_3_4, peer_etcd, server};
 pub use browser::Browser;
 pub use cluster::{KeyHash, TestCluster, cluster, hash_kv, prepare, runtime, start};
 pub use ctl::{Answer, Ctl};
 pub use discovered::{DiscoveredMembers, debian_etcd};
+pub use etcd_testkit::{foreign, skip};
 pub use running::Running;
 pub use scratch::Scratch;
 pub use seed::seeded;

@@ -35,6 +35,7 @@ mod cluster;
 mod dns;
 #[cfg(feature = "clusters")]
 mod failpoints;
+mod foreign;
 mod identity;
 #[cfg(feature = "clusters")]
 mod metrics;
@@ -63,6 +64,7 @@ pub use cluster::{Cluster, ClusterError, Member};
 pub use dns::{DnsError, DnsServer, Zone};
 #[cfg(feature = "clusters")]
 pub use failpoints::{FailpointError, Failpoints};
+pub use foreign::{SKIPPED_LIST, foreign, skip};
 pub use identity::{ProcessId, SignalError};
 #[cfg(feature = "clusters")]
 pub use metrics::Metrics;

@@ -5,21 +5,8 @@ use std::path::PathBuf;
 use etcd_testkit::{Cluster, ClusterError, Usage, last_lines};
 
 /// Returns the server to test. Without one, the tests are skipped, but CI must have one.
-#[expect(clippy::print_stderr, reason = "prints that a test is skipped")]
 fn etcd() -> Option<PathBuf> {
-    let named = std::env::var_os("ETCD_BIN").map(PathBuf::from);
-    let binary = named.unwrap_or_else(|| "/usr/bin/etcd".into());
-    if binary.is_file() {
-        return Some(binary);
-    }
-    assert_ne!(
-        std::env::var("CI").as_deref(),
-        Ok("true"),
-        "CI needs an etcd: {} is missing",
-        binary.display()
-    );
-    eprintln!("SKIPPED: no etcd to test with: set ETCD_BIN, or install Debian's etcd-server");
-    None
+    etcd_testkit::server_binary().ok().or_else(|| etcd_testkit::foreign("etcd"))
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod ci;
 mod dist;
 mod metadata;
 mod peers;
+mod skipped;
 mod steps;
 mod test;
 mod tidy;

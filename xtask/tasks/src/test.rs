@@ -6,7 +6,7 @@ use std::process::{Command, ExitCode, Stdio};
 use clap::Args;
 
 use crate::steps::{Steps, check};
-use crate::{cargo, peers};
+use crate::{cargo, peers, skipped};
 
 /// The feature with which tests make a server fail.
 const FAILPOINTS: &str = "etcd-server/failpoints";
@@ -52,7 +52,7 @@ fn run_with(options: &Options, variables: &[(&'static str, PathBuf)]) -> anyhow:
             eprintln!("cargo-nextest is not installed; `cargo test` runs instead, which is slower");
         }
         let (runner, doc) = commands(options, nextest);
-        steps.run(runner_name(nextest), || check(with(&runner, &environment)));
+        steps.run(runner_name(nextest), || run_tests(with(&runner, &environment)));
         if options.arguments.is_empty() {
             steps.run("doc tests", || check(with(&doc, &environment)));
         }
@@ -70,9 +70,18 @@ pub(crate) fn add_to(steps: &mut Steps) {
     });
     if prepared {
         let (runner, doc) = commands(&options, has_nextest());
-        steps.run("test", || check(with(&runner, &environment)));
+        steps.run("test", || run_tests(with(&runner, &environment)));
         steps.run("test: doc", || check(with(&doc, &environment)));
     }
+}
+
+/// Runs a test runner, and then lists the tests that were skipped.
+fn run_tests(mut runner: Command) -> anyhow::Result<()> {
+    let list = tempfile::NamedTempFile::new()?;
+    runner.env(etcd_testkit::SKIPPED_LIST, list.path());
+    let outcome = check(runner);
+    eprint!("{}", skipped::summary(&std::fs::read_to_string(list.path())?));
+    outcome
 }
 
 /// Builds the replacement for `protoc`, and returns it as an environment variable for cargo.

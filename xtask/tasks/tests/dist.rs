@@ -17,6 +17,7 @@ fn output(program: &str, arguments: &[&str], directory: &Path) -> String {
 
 #[test]
 fn a_release_has_all_files() {
+    let Some(_packer) = etcd_testkit::foreign("dpkg-deb") else { return };
     let binaries = server_binary().unwrap().parent().unwrap().to_owned();
     let directory = tempfile::tempdir().unwrap();
     let place = directory.path().to_str().unwrap();

@@ -5,25 +5,15 @@ use std::process::Command;
 use crate::server::Server;
 
 /// Runs `etcdctl`. Returns `None` if it is not installed.
-#[expect(clippy::print_stderr, reason = "a check that is skipped must be seen")]
 fn etcdctl(endpoint: &str, arguments: &[&str]) -> Option<(bool, String)> {
-    let mut command = Command::new("etcdctl");
+    let mut command = Command::new(etcd_testkit::foreign("etcdctl")?);
     command
         .env("ETCDCTL_API", "3")
         .args(["--endpoints", endpoint, "--command-timeout", "20s"])
         .args(arguments);
-    match command.output() {
-        Ok(output) => {
-            let text = [output.stdout, output.stderr].concat();
-            Some((output.status.success(), String::from_utf8_lossy(&text).into_owned()))
-        }
-        Err(error) => {
-            let required = std::env::var("CI").is_ok_and(|value| value == "true");
-            assert!(!required, "etcdctl does not run, and in CI it must: {error}");
-            eprintln!("SKIPPED: etcdctl does not run ({error}); install the package etcd-client");
-            None
-        }
-    }
+    let output = command.output().unwrap();
+    let text = [output.stdout, output.stderr].concat();
+    Some((output.status.success(), String::from_utf8_lossy(&text).into_owned()))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::net::TcpListener;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
@@ -12,8 +11,6 @@ use etcd_proto::etcdserverpb::PutRequest;
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 
 use crate::keys::{NoPauses, member};
-
-const BINARY: &str = "/usr/bin/etcd";
 
 /// A Go etcd cluster of one member with the v2 API.
 struct Go {
@@ -36,16 +33,12 @@ impl Drop for Go {
 impl Go {
     /// Returns `None` with a clear message if there is no etcd to test with. Panics in that case in CI.
     fn start() -> Option<Self> {
-        if !Path::new(BINARY).exists() {
-            assert!(std::env::var("CI").as_deref() != Ok("true"), "{BINARY} is missing: install etcd-server");
-            eprintln!("\n*** NOT TESTED against Go etcd: there is no {BINARY} ***\n");
-            return None;
-        }
+        let binary = etcd_testkit::foreign("etcd")?;
         let ports = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         let [client, peer] = ports.map(|port| format!("http://{}", port.local_addr().unwrap()));
         let directory = tempfile::tempdir().unwrap();
         let log = File::create(directory.path().join("log")).unwrap();
-        let mut command = Command::new(BINARY);
+        let mut command = Command::new(binary);
         command.args(["--name", "go", "--enable-v2", "--logger", "zap"]);
         command.arg("--data-dir").arg(directory.path().join("data"));
         command.arg("--initial-cluster").arg(format!("go={peer}"));

@@ -17,7 +17,6 @@ use etcd_transport::{Options, PeerClient, port_options};
 use crate::raw::ask;
 use crate::support::{Setup, TestMember};
 
-const BINARY: &str = "/usr/bin/etcd";
 const TOKEN: &str = "compat";
 const PATIENCE: Duration = Duration::from_secs(10);
 
@@ -50,11 +49,7 @@ async fn two() -> Option<Two> {
 }
 
 async fn start(scheme: &str) -> Option<Two> {
-    if !Path::new(BINARY).exists() {
-        assert!(std::env::var("CI").as_deref() != Ok("true"), "{BINARY} is missing: install etcd-server");
-        eprintln!("\n*** NOT TESTED against Go etcd: there is no {BINARY} ***\n");
-        return None;
-    }
+    let binary = etcd_testkit::foreign("etcd")?;
     // All ports are reserved at the same time, so that they are different.
     let ports = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let [go_peer, client, our_peer] = ports.map(|port| port.local_addr().unwrap());
@@ -64,7 +59,7 @@ async fn start(scheme: &str) -> Option<Two> {
     let cluster = ClusterId::derive([go_id, our_id]);
     let directory = tempfile::tempdir().unwrap();
     let log = File::create(directory.path().join("log")).unwrap();
-    let mut command = Command::new(BINARY);
+    let mut command = Command::new(binary);
     command.args(["--name", "go", "--logger", "zap", "--initial-cluster-state", "new"]);
     command.arg("--data-dir").arg(directory.path().join("data"));
     command.args(["--initial-cluster-token", TOKEN]);

@@ -22,7 +22,6 @@ fn validator() -> Option<PathBuf> {
     if has_package.success() {
         return Some(python);
     }
-    assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI needs the Python package kubernetes-validate");
-    eprintln!("SKIPPED: python3 has no package kubernetes-validate");
+    etcd_it::skip("python3 has no package kubernetes-validate");
     None
 }

@@ -83,8 +83,7 @@ fn start(
         return None;
     }
     let Some(network) = Network::new() else {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI needs network namespaces");
-        eprintln!("SKIPPED: network namespaces cannot be created");
+        etcd_it::skip("network namespaces cannot be created");
         return None;
     };
     for (n, host) in HOSTS.iter().enumerate() {
