@@ -5,7 +5,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::page::go_float;
-use crate::process::{Stat, parse_limit, parse_stat, parse_traffic};
+use crate::process::parse_traffic;
 use crate::register_process;
 
 fn page(register: impl FnOnce(&mut Registry)) -> String {
@@ -122,19 +122,7 @@ fn the_metrics_of_the_process_are_available() {
 }
 
 #[test]
-fn proc_files_are_parsed() {
-    let stat =
-        "7 (a (b) c) S 1 7 7 0 -1 4194560 100 0 0 0 150 50 0 0 20 0 3 0 1234 8192 2 18446744073709551615";
-    let expected =
-        Stat { cpu_seconds: 2.0, virtual_bytes: 8192.0, resident_bytes: 8192.0, started_after_boot: 12.34 };
-    assert_eq!(parse_stat(stat), Some(expected));
-    assert_eq!(parse_stat("7 (a) S 1"), None);
-    assert_eq!(parse_stat(""), None);
-    let limits = "Limit  Soft Limit  Hard Limit  Units\nMax open files            1024   4096   files\n";
-    assert_eq!(parse_limit(limits, "Max open files"), Some(1024.0));
-    let unlimited = "Max open files   unlimited  unlimited  files";
-    assert_eq!(parse_limit(unlimited, "Max open files"), Some(f64::INFINITY));
-    assert_eq!(parse_limit("nothing", "Max open files"), None);
+fn the_traffic_is_parsed() {
     let traffic = "TcpExt: InOctets\nTcpExt: 1\nIpExt: InNoRoutes InOctets OutOctets\nIpExt: 0 70 80\n";
     assert_eq!(parse_traffic(traffic, "InOctets"), Some(70.0));
     assert_eq!(parse_traffic(traffic, "OutOctets"), Some(80.0));

@@ -53,6 +53,7 @@ mod spec;
 mod tail;
 mod wait;
 
+pub use crate::procfs::{ProcessState, Usage, command_line, listener_on};
 pub use binary::{BinaryError, server_binary};
 #[cfg(feature = "clusters")]
 pub use builder::ClusterBuilder;
@@ -72,7 +73,6 @@ pub use ports::{ReservedPort, reserve_ports};
 #[cfg(feature = "clusters")]
 pub use probe::{PeerMember, Probe, ProbeError, Version};
 pub use process::{Launch, Process, ProcessError};
-pub use procfs::{ProcessState, Usage, children_of, command_line, listener_on};
 pub use rustix::process::Signal;
 #[cfg(feature = "clusters")]
 pub use service::{DiscoveryService, ServiceError, TokenService};
