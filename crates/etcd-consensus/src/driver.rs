@@ -21,6 +21,7 @@ pub(crate) mod raft_thread;
 pub(crate) mod shared;
 mod start;
 pub(crate) mod status;
+mod sync;
 mod turns;
 pub(crate) mod wal_thread;
 

@@ -6,10 +6,11 @@
 use std::any::Any;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering, fence};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
-use std::thread::{self, Thread};
+use std::sync::atomic::Ordering;
+use std::sync::{OnceLock, PoisonError, TryLockError};
 use std::time::Instant;
+
+use super::sync::{AtomicBool, Mutex, MutexGuard, Thread, current, fence, park_timeout};
 
 /// The owner of the core.
 pub(crate) trait Turn: Send {
@@ -30,6 +31,7 @@ pub(crate) struct Turns {
     /// `None` before the start and after the end.
     owner: Mutex<Option<Owner>>,
     /// Set before a thread tries to run a turn. If it cannot, the thread that runs one sees this at its end.
+    /// It is changed with `swap`, so that the thread that clears it also sees the inputs of all threads that have set it.
     has_news: AtomicBool,
     thread: OnceLock<Thread>,
 }
@@ -52,18 +54,18 @@ pub(crate) type Panic = Box<dyn Any + Send>;
 impl Turns {
     /// Runs turns until `is_stopping` returns `true`. Only the `raft` thread calls this.
     pub(crate) fn run(&self, raft: Box<dyn Turn>, is_stopping: impl Fn() -> bool) -> Result<(), Panic> {
-        let _ = self.thread.set(thread::current());
+        let _ = self.thread.set(current());
         *self.lock() = Some(Owner { raft, wakes_at: Instant::now() });
         while !is_stopping() {
             let mut owner = self.lock();
-            self.has_news.store(false, Ordering::SeqCst);
+            self.has_news.swap(false, Ordering::SeqCst);
             let next = turn(&mut owner)?;
             if let (Some(owner), Some(next)) = (owner.as_mut(), next) {
                 owner.wakes_at = next;
             }
             drop(owner);
             if let Some(next) = next.filter(|_| !self.has_missed_news()) {
-                thread::park_timeout(next.saturating_duration_since(Instant::now()));
+                park_timeout(next.saturating_duration_since(Instant::now()));
             }
         }
         // Dropping the owner drops its queues, so that no caller waits for an answer.
@@ -75,7 +77,7 @@ impl Turns {
 
     /// Handles inputs that the caller has queued or stored: runs a turn on this thread, or leaves it to another one.
     pub(crate) fn notify(&self) -> Result<(), Panic> {
-        self.has_news.store(true, Ordering::SeqCst);
+        self.has_news.swap(true, Ordering::SeqCst);
         fence(Ordering::SeqCst);
         let mut guard = match self.owner.try_lock() {
             Ok(guard) => guard,
@@ -85,7 +87,7 @@ impl Turns {
         let Some(owner) = guard.as_ref() else { return Ok(()) };
         let needs_thread = owner.raft.is_long() || {
             let planned = owner.wakes_at;
-            self.has_news.store(false, Ordering::SeqCst);
+            self.has_news.swap(false, Ordering::SeqCst);
             let next = turn(&mut guard)?.unwrap_or_else(Instant::now);
             if let Some(owner) = guard.as_mut() {
                 owner.wakes_at = next.min(planned);
