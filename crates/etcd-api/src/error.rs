@@ -143,7 +143,7 @@ table! {
     RoleNotFound, FailedPrecondition, "etcdserver: role name not found";
     /// The role name is empty.
     RoleEmpty, InvalidArgument, "etcdserver: role name is empty";
-    /// The name of a user or role is too long for Go's etcd, whose members would stop when they apply the entry.
+    /// The name of a user or role is longer than a key in a database of Go's etcd can be.
     NameTooLong, InvalidArgument, "etcdserver: name is longer than 32768 bytes";
     /// The user or the password is wrong. The text does not reveal which one.
     AuthFailed, InvalidArgument, "etcdserver: authentication failed, invalid user ID or password";

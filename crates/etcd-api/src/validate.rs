@@ -10,6 +10,7 @@ use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest};
 
+pub use deleted::needs_a_deleted_key;
 pub use overlap::writes_overlap;
 
 use crate::Error;
@@ -59,14 +60,18 @@ pub fn delete_range(request: &DeleteRangeRequest) -> Result<(), Error> {
 ///
 /// # Errors
 /// `TooManyOps`, `EmptyKey`, `DuplicateKey`, and the errors of the operations. `KeyNotFound` if an operation is
-/// empty, or if a put keeps the value or lease of a key that the transaction has deleted.
+/// empty, or if the transaction [needs a deleted key](needs_a_deleted_key).
 pub fn txn(request: &TxnRequest, max_ops: usize) -> Result<(), Error> {
+    txn_with(request, max_ops, deleted::effect)
+}
+
+fn txn_with(request: &TxnRequest, max_ops: usize, classify: deleted::Classify) -> Result<(), Error> {
     operations(request, max_ops)?;
     // Checked after the number of operations, because comparing ranges takes long.
     if writes_overlap(&request.success) || writes_overlap(&request.failure) {
         return Err(Error::DuplicateKey);
     }
-    if deleted::keeps_a_deleted_pair(&request.success) || deleted::keeps_a_deleted_pair(&request.failure) {
+    if deleted::is_found(request, classify) {
         return Err(Error::KeyNotFound);
     }
     Ok(())

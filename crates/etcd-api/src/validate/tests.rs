@@ -5,6 +5,7 @@ use etcd_proto::etcdserverpb::{
     Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest,
 };
 
+use super::deleted::{Effect, effect};
 use crate::{Error, validate};
 
 mod hostile;
@@ -35,30 +36,46 @@ fn txn(success: Vec<RequestOp>) -> TxnRequest {
     TxnRequest { compare: Vec::new(), success, failure: Vec::new() }
 }
 
-/// A put that keeps the old value.
-fn touch(key: &str) -> RequestOp {
-    let put = PutRequest { key: key.to_owned().into(), ignore_value: true, ..PutRequest::default() };
-    RequestOp { request: Some(Request::RequestPut(put)) }
+/// Gives harmless operations the effects of the rule: a delete of one key counts for all later keys, and a read needs its key.
+fn stand_in(operation: &Request) -> Option<Effect<'_>> {
+    match operation {
+        Request::RequestDeleteRange(delete) => Some(Effect::DeletesFrom(&delete.key)),
+        Request::RequestRange(range) => Some(Effect::Needs(&range.key)),
+        _ => None,
+    }
 }
 
 #[test]
-fn a_put_cannot_keep_what_was_deleted() {
-    let all = || delete("b", "\0");
+fn a_branch_cannot_need_what_it_has_deleted() {
+    let from = |key| delete(key, "");
     for (branch, is_refused) in [
-        (vec![all(), touch("b")], true),
-        (vec![all(), touch("c")], true),
-        (vec![all(), touch("a")], false),
-        (vec![all(), put("c")], false),
-        (vec![touch("c"), all()], false),
-        (vec![all(), nested(vec![], vec![touch("c")])], true),
-        (vec![nested(vec![get("a")], vec![all()]), touch("c")], true),
-        (vec![nested(vec![all()], vec![touch("c")])], false),
-        (vec![delete("c", "\0"), all(), touch("b")], true),
+        (vec![from("b"), get("b")], true),
+        (vec![from("b"), get("c")], true),
+        (vec![from("b"), get("a")], false),
+        (vec![from("b"), put("c")], false),
+        (vec![get("c"), from("b")], false),
+        (vec![from("b"), nested(vec![], vec![get("c")])], true),
+        (vec![nested(vec![put("a")], vec![from("b")]), get("c")], true),
+        (vec![nested(vec![from("b")], vec![get("c")])], false),
+        (vec![from("c"), from("b"), get("b")], true),
     ] {
         let expected = if is_refused { Err(Error::KeyNotFound) } else { Ok(()) };
-        assert_eq!(validate::txn(&txn(branch.clone()), 9), expected, "{branch:?}");
+        assert_eq!(validate::txn_with(&txn(branch.clone()), 9, stand_in), expected, "{branch:?}");
         let failure = TxnRequest { failure: branch.clone(), ..TxnRequest::default() };
-        assert_eq!(validate::txn(&failure, 9), expected, "{branch:?}");
+        assert_eq!(validate::txn_with(&failure, 9, stand_in), expected, "{branch:?}");
+    }
+}
+
+#[test]
+fn effects_of_single_operations() {
+    let check = |op: RequestOp, expected| assert_eq!(effect(&op.request.unwrap()), expected);
+    let key = || PutRequest { key: "k".into(), ..PutRequest::default() };
+    for needing in [PutRequest { ignore_value: true, ..key() }, PutRequest { ignore_lease: true, ..key() }] {
+        assert_eq!(effect(&Request::RequestPut(needing)), Some(Effect::Needs(b"k")));
+    }
+    check(delete("x", "\0"), Some(Effect::DeletesFrom(b"x")));
+    for other in [put("k"), get("k"), delete("x", ""), delete("x", "y")] {
+        check(other, None);
     }
 }
 
@@ -72,8 +89,8 @@ fn reads() {
     check(RangeRequest { sort_order: 2, sort_target: 4, ..key() }, Ok(()));
     check(RangeRequest { sort_order: 3, ..key() }, Err(Error::InvalidSortOption));
     check(RangeRequest { sort_order: -1, ..key() }, Err(Error::InvalidSortOption));
-    check(RangeRequest { sort_target: 5, ..key() }, Err(Error::InvalidSortOption));
-    check(RangeRequest { sort_target: i32::MIN, ..key() }, Err(Error::InvalidSortOption));
+    check(RangeRequest { sort_target: 5, revision: i64::MAX, ..key() }, Err(Error::InvalidSortOption));
+    check(RangeRequest { sort_target: i32::MIN, revision: i64::MAX, ..key() }, Err(Error::InvalidSortOption));
     check(RangeRequest { limit: -1, revision: -1, ..key() }, Ok(()));
 }
 

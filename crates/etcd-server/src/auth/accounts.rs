@@ -108,15 +108,23 @@ impl Accounts for ServerReplica {
 /// The maximum length of a key in a database of Go's etcd.
 const MAX_NAME_BYTES: usize = 32_768;
 
+/// Checks that the name of a new user or role has at most `max_bytes`.
+fn check_name(change: &AccountChange, max_bytes: usize) -> Result<(), Error> {
+    match change {
+        AccountChange::UserAdd(AuthUserAddRequest { name, .. })
+        | AccountChange::RoleAdd(AuthRoleAddRequest { name })
+            if name.len() > max_bytes =>
+        {
+            Err(Error::NameTooLong)
+        }
+        _ => Ok(()),
+    }
+}
+
 impl ServerReplica {
     /// Returns the log entry for a change. Passwords are replaced by their hashes.
     async fn entry(&self, change: AccountChange) -> Result<AuthRequest, Error> {
-        if let AccountChange::UserAdd(AuthUserAddRequest { name, .. })
-        | AccountChange::RoleAdd(AuthRoleAddRequest { name }) = &change
-            && name.len() > MAX_NAME_BYTES
-        {
-            return Err(Error::NameTooLong);
-        }
+        check_name(&change, MAX_NAME_BYTES)?;
         Ok(match change {
             AccountChange::UserAdd(request) => AuthRequest::UserAdd(self.with_hash(request).await?),
             AccountChange::UserChangePassword(request) => {
@@ -178,5 +186,20 @@ fn on_the_wire(permission: &etcd_auth::Permission) -> authpb::Permission {
         perm_type: permission.kind.to_wire(),
         key: permission.key.clone(),
         range_end: permission.range_end.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_of_new_users_and_roles_are_limited() {
+        let user = AuthUserAddRequest { name: "ann".into(), ..AuthUserAddRequest::default() };
+        let role = AuthRoleAddRequest { name: "all".into() };
+        for change in [AccountChange::UserAdd(user), AccountChange::RoleAdd(role)] {
+            assert_eq!(check_name(&change, 3), Ok(()));
+            assert_eq!(check_name(&change, 2), Err(Error::NameTooLong));
+        }
     }
 }
