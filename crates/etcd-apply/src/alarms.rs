@@ -136,27 +136,32 @@ impl AlarmState {
 
     /// Raises or clears an alarm. Returns the alarm if it is now raised or was cleared.
     pub(crate) fn apply(&self, request: &AlarmRequest, batch: &mut Batch) -> Vec<AlarmMember> {
-        let alarm = (request.alarm, request.member_id);
+        self.act(request.action, (request.alarm, request.member_id), batch)
+    }
+
+    /// Carries out the action with this number. An unknown one does nothing.
+    fn act(&self, action: i32, alarm: Alarm, batch: &mut Batch) -> Vec<AlarmMember> {
+        let (kind, member_id) = alarm;
         let mut raised = BTreeSet::clone(&self.0.raised.load());
-        match AlarmAction::try_from(request.action) {
-            Ok(AlarmAction::Activate) if request.alarm != AlarmType::None as i32 => {
+        match AlarmAction::try_from(action) {
+            Ok(AlarmAction::Activate) if kind != AlarmType::None as i32 => {
                 if raised.insert(alarm) {
-                    warn!(member_id = request.member_id, alarm = name(request.alarm), "alarm raised");
+                    warn!(member_id, alarm = name(kind), "alarm raised");
                     batch.put(Bucket::ALARM, key(&alarm), Bytes::new());
                     self.show(raised);
                 }
                 vec![to_message(&alarm)]
             }
             Ok(AlarmAction::Deactivate) if raised.remove(&alarm) => {
-                info!(member_id = request.member_id, alarm = name(request.alarm), "alarm disarmed");
+                info!(member_id, alarm = name(kind), "alarm disarmed");
                 batch.delete(Bucket::ALARM, key(&alarm));
-                if request.alarm == AlarmType::Nospace as i32 {
+                if kind == AlarmType::Nospace as i32 {
                     self.0.grown_at_clear.store(self.grown(), Ordering::Relaxed);
                 }
                 self.show(raised);
                 vec![to_message(&alarm)]
             }
-            Ok(AlarmAction::Get) => of_kind(self.get(), request.alarm),
+            Ok(AlarmAction::Get) => of_kind(self.get(), kind),
             _ => Vec::new(),
         }
     }

@@ -251,15 +251,15 @@ impl Request {
 /// An encoded field `lease_checkpoint` without leases.
 const NO_CHECKPOINT: &[u8] = &[0x5a, 0x00];
 
-/// Encodes a v2 request so that members of Go's etcd ignore it. Since 3.6, they panic if it is in its own
-/// field. With this encoding, they find a lease checkpoint without leases, and skip the unknown field.
+/// Encodes a v2 request so that members of Go's etcd ignore it, because not all versions support v2. They find a lease
+/// checkpoint without leases, and skip the unknown field.
 fn encode_v2(request: &etcdserverpb::Request, buffer: &mut BytesMut) {
     buffer.extend_from_slice(NO_CHECKPOINT);
     message::encode(field::CARRIED_V2, request, buffer);
 }
 
-/// Returns whether a normal entry can stop a member that joins later with another version of etcd. This is
-/// the case for a change of the cluster version, and for a v2 request in the format of etcd 3.5.
+/// Returns whether a normal entry depends on the version of etcd. A member that joins later with another version may
+/// be unable to apply it.
 pub fn can_crash_new_member(data: &Bytes) -> bool {
     let mut rest = data.clone();
     let mut has_header = false;

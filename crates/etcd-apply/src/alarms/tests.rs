@@ -96,6 +96,18 @@ fn raising_and_clearing_have_the_responses_of_etcd() {
 }
 
 #[test]
+fn only_known_actions_have_an_effect() {
+    let (alarms, mut batch) = (AlarmState::default(), Batch::new(1));
+    assert_eq!(alarms.act(AlarmAction::Activate as i32, (NOSPACE, 7), &mut batch).len(), 1);
+    for action in (-1..5).filter(|action| AlarmAction::try_from(*action).is_err()) {
+        for alarm in [(NOSPACE, 7), (CORRUPTED, 7)] {
+            assert_eq!(alarms.act(action, alarm, &mut batch), []);
+        }
+    }
+    assert_eq!((alarms.get().len(), batch.len()), (1, 1));
+}
+
+#[test]
 fn requests_before_an_alarm_was_cleared_do_not_count() {
     let (alarms, batch) = (AlarmState::default(), &mut Batch::new(1));
     let put = Request::Put(PutRequest::default());

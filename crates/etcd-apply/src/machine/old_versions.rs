@@ -1,9 +1,7 @@
 //! Transactions in a cluster with members of etcd 3.5 or 3.6.
 //!
-//! Those members skip the ranges of a transaction if none of their clients waits for the response. So if a
-//! range fails, for example because of a compacted revision or a missing permission, only the member that has
-//! proposed the transaction does not write. All other members do. This server always writes in this case,
-//! like most of the cluster, and only returns the error to the client.
+//! Those members skip the ranges of a transaction if none of their clients waits for the response. All members must have
+//! the same data, so this server writes what they write. The result of a range only matters for the response.
 
 use etcd_membership::ClusterVersion;
 use etcd_proto::etcdserverpb::{RequestOp, TxnRequest, request_op};
