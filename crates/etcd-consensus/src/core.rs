@@ -325,9 +325,9 @@ impl Core {
         use raftpb::MessageType as Kind;
         let raft = &self.raw.raft;
         Ok(match kind {
-            // raft sets a term when it forwards this message, and panics if it already has one
+            // only a leader can hand over
             Kind::MsgTransferLeader => raft.state != StateRole::Leader,
-            // raft asserts that a new leader's log is durable
+            // a new leader's log must be durable
             Kind::MsgVoteResp | Kind::MsgPreVoteResp => !self.log_is_durable(),
             // this rejection is older than the follower's latest acknowledgement
             Kind::MsgAppResp if message.reject && message.term == raft.term => {
@@ -340,7 +340,7 @@ impl Core {
         })
     }
 
-    /// Returns whether raft may start an election. Raft asserts that the log is durable, and reads it from
+    /// Returns whether raft may start an election. The log must be durable, and raft reads it from
     /// the applied index on, which a snapshot may have removed.
     fn may_campaign(&self) -> bool {
         self.installing.is_none() && self.log_is_durable() && self.raw.raft.msgs.is_empty()

@@ -39,7 +39,7 @@ impl Core {
         self.raw.report_unreachable(id);
     }
 
-    /// Tells raft the applied index. Raft panics if that index is not committed and durable.
+    /// Tells raft the applied index. That index must be committed and durable.
     fn report_applied(&mut self) {
         let log = &self.raw.raft.raft_log;
         let index = self.applied.min(log.committed).min(log.persisted);

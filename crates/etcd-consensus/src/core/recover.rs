@@ -120,7 +120,7 @@ fn must_restart(store: &LogStore, applied: Position) -> Result<bool, LoadError> 
     }
 }
 
-/// Adjusts the commit index, because raft panics if it is outside `[applied, last]`. The stored one may be
+/// Adjusts the commit index, because it must be within `[applied, last]`. The stored one may be
 /// older, as it is not always synced.
 fn usable_hard_state(store: &LogStore, stored: raftpb::HardState) -> HardState {
     let last = store.last();

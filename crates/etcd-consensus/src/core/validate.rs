@@ -1,5 +1,5 @@
-//! Validates messages from peers before raft handles them. Raft trusts its peers, and panics if they are
-//! wrong.
+//! Validates messages from peers before raft handles them. Raft trusts its peers, so it must only get
+//! well-formed messages.
 
 use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb::{self, MessageType};
@@ -7,9 +7,8 @@ use etcd_proto::raftpb::{self, MessageType};
 use super::Core;
 use crate::convert::conf;
 
-/// Maximum index and term. No correct member reaches it, and raft adds to these numbers without overflow
-/// checks.
-const HIGHEST: u64 = 1 << 60;
+/// Maximum index and term. No correct member reaches it, and it leaves room for additions.
+pub(super) const HIGHEST: u64 = 1 << 60;
 
 /// The error of handling a message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -92,14 +91,8 @@ pub(super) fn check(core: &Core, message: &raftpb::Message) -> Result<MessageTyp
     {
         return malformed(kind, "a number out of range");
     }
-    if message.entries.iter().any(|entry| raftpb::EntryType::try_from(entry.r#type).is_err()) {
-        return malformed(kind, "an entry of unknown type");
-    }
+    check_entries(kind, &message.entries)?;
     let verdict = match kind {
-        MessageType::MsgProp => check_proposal(message),
-        MessageType::MsgReadIndex | MessageType::MsgReadIndexResp if message.entries.len() != 1 => {
-            malformed(kind, "not exactly one entry")
-        }
         MessageType::MsgApp => check_append(core, message),
         MessageType::MsgSnap => check_snapshot(message),
         MessageType::MsgHeartbeat => check_heartbeat(core, message),
@@ -125,12 +118,26 @@ fn check_kind(kind: MessageType) -> Result<(), StepError> {
     }
 }
 
-fn check_proposal(message: &raftpb::Message) -> Result<(), StepError> {
+/// Checks the number, types and payloads of the entries in a message of this type.
+pub(super) fn check_entries(kind: MessageType, entries: &[raftpb::Entry]) -> Result<(), StepError> {
+    if entries.iter().any(|entry| raftpb::EntryType::try_from(entry.r#type).is_err()) {
+        return malformed(kind, "an entry of unknown type");
+    }
+    match kind {
+        MessageType::MsgProp => check_proposal(entries),
+        MessageType::MsgReadIndex | MessageType::MsgReadIndexResp if entries.len() != 1 => {
+            malformed(kind, "not exactly one entry")
+        }
+        _ => Ok(()),
+    }
+}
+
+fn check_proposal(entries: &[raftpb::Entry]) -> Result<(), StepError> {
     let malformed = |what| malformed(MessageType::MsgProp, what);
-    if message.entries.is_empty() {
+    if entries.is_empty() {
         return malformed("no entries");
     }
-    for entry in &message.entries {
+    for entry in entries {
         let is_valid = match raftpb::EntryType::try_from(entry.r#type) {
             Ok(raftpb::EntryType::EntryConfChange) => conf::v1_payload(&entry.data).is_some(),
             Ok(raftpb::EntryType::EntryConfChangeV2) => conf::v2_payload(&entry.data).is_some(),

@@ -1,7 +1,10 @@
 //! Invalid messages, as only a faulty member would send them. They must not cause a panic, and must not be
 //! accepted.
+//!
+//! Malformed messages have an outdated term here. So every Raft ignores them, and only the validation can refuse them.
 
 use super::*;
+use crate::core::validate::{HIGHEST, check_entries};
 
 /// A follower of member 1 at term 2, with three committed entries of term 1 and an uncommitted one of term 2.
 fn follower() -> Core {
@@ -24,12 +27,27 @@ fn entry(index: u64, term: u64) -> raftpb::Entry {
     raftpb::Entry { index, term, ..Default::default() }
 }
 
+/// A follower and a leader for which term 2 is outdated.
+fn in_later_terms() -> [Core; 2] {
+    let mut follower = follower();
+    follower.step(message(MessageType::MsgHeartbeat, 1, 2, 3)).unwrap();
+    let mut net = Net::new(3);
+    net.elect(1);
+    let term = net.core(1).term();
+    net.core(2).step(message(MessageType::MsgTimeoutNow, 1, 2, term)).unwrap();
+    net.settle();
+    let leader = net.nodes.remove(&2).unwrap().core;
+    assert!(leader.is_leader() && leader.term() > 2 && follower.term() > 2);
+    [follower, leader]
+}
+
 #[test]
 fn malformed_messages_are_refused() {
     let check = |what: &str, edit: &dyn Fn(&mut raftpb::Message)| {
-        for mut core in [follower(), leader()] {
-            let mut bad = message(MessageType::MsgApp, 1, 2, core.term());
+        for mut core in in_later_terms() {
+            let mut bad = message(MessageType::MsgApp, 1, 2, 2);
             (bad.index, bad.log_term) = (3, 1);
+            assert_eq!(core.step(bad.clone()), Ok(()), "it is valid before the change");
             edit(&mut bad);
             let before = core.status();
             assert!(core.step(bad).is_err(), "{what}");
@@ -46,7 +64,7 @@ fn malformed_messages_are_refused() {
     check("without sender", &|m| m.from = 0);
     check("from this member", &|m| m.from = 2);
     check("no term", &|m| m.term = 0);
-    check("huge term", &|m| m.term = u64::MAX);
+    check("huge term", &|m| m.term = HIGHEST + 1);
     check("index without term", &|m| m.log_term = 0);
     check("term in the future", &|m| m.log_term = 77);
     check("unknown entry type", &|m| m.entries = vec![raftpb::Entry { r#type: 9, ..entry(4, 1) }]);
@@ -54,42 +72,45 @@ fn malformed_messages_are_refused() {
     check("falling terms", &|m| m.entries = vec![entry(4, 2), entry(5, 1)]);
     check("entry of a future term", &|m| m.entries = vec![entry(4, 99)]);
     check("proposal with a term", &|m| m.r#type = MessageType::MsgProp.into());
-    check("empty proposal", &|m| (m.r#type, m.term) = (MessageType::MsgProp.into(), 0));
-    check("read index request without entry", &|m| {
-        (m.r#type, m.term) = (MessageType::MsgReadIndex.into(), 0)
-    });
     check("read index answer without entry", &|m| m.r#type = MessageType::MsgReadIndexResp.into());
     check("snapshot without metadata", &|m| m.r#type = MessageType::MsgSnap.into());
     check("snapshot at index 0", &|m| {
         m.r#type = MessageType::MsgSnap.into();
         m.snapshot = Some(raftpb::Snapshot { metadata: Some(Default::default()), ..Default::default() });
     });
-    check("conf change that cannot be decoded", &|m| {
-        (m.r#type, m.term) = (MessageType::MsgProp.into(), 0);
-        m.entries =
-            vec![raftpb::Entry { r#type: 1, data: Bytes::from_static(b"\xff\xff"), ..Default::default() }];
-    });
-    check("conf change of unknown type", &|m| {
-        (m.r#type, m.term) = (MessageType::MsgProp.into(), 0);
-        let data = raftpb::ConfChange { r#type: 17, node_id: 1, ..Default::default() }.encode_to_vec().into();
-        m.entries = vec![raftpb::Entry { r#type: 1, data, ..Default::default() }];
-    });
+}
+
+#[test]
+fn entries_must_fit_the_type_of_their_message() {
+    let fit = |kind, entries: &[raftpb::Entry]| check_entries(kind, entries).is_ok();
+    for count in 0..3 {
+        let entries = vec![entry(0, 0); count];
+        assert_eq!(fit(MessageType::MsgProp, &entries), count > 0);
+        assert_eq!(fit(MessageType::MsgReadIndex, &entries), count == 1);
+        assert_eq!(fit(MessageType::MsgReadIndexResp, &entries), count == 1);
+    }
+    let payload = |r#type| raftpb::ConfChange { r#type, node_id: 1, ..Default::default() }.encode_to_vec();
+    for (data, is_valid) in [(payload(0), true), (payload(17), false), (vec![0xff; 2], false)] {
+        let change = raftpb::Entry { r#type: 1, data: data.into(), ..Default::default() };
+        assert_eq!(fit(MessageType::MsgProp, &[change]), is_valid);
+    }
 }
 
 #[test]
 fn invalid_configurations_are_refused() {
-    let check = |state: raftpb::ConfState| {
-        let mut core = follower();
-        let metadata = Some(raftpb::SnapshotMetadata { conf_state: Some(state.clone()), index: 50, term: 2 });
-        let mut bad = message(MessageType::MsgSnap, 1, 2, 2);
-        bad.snapshot = Some(raftpb::Snapshot { metadata, data: Bytes::new() });
-        assert!(core.step(bad).is_err(), "{state:?}");
+    let step = |state: &raftpb::ConfState| {
+        let metadata = Some(raftpb::SnapshotMetadata { conf_state: Some(state.clone()), index: 50, term: 1 });
+        let mut outdated = message(MessageType::MsgSnap, 1, 2, 1);
+        outdated.snapshot = Some(raftpb::Snapshot { metadata, data: Bytes::new() });
+        follower().step(outdated)
     };
+    let check = |state: raftpb::ConfState| assert!(step(&state).is_err(), "{state:?}");
     let state = |voters: &[u64], learners: &[u64]| raftpb::ConfState {
         voters: voters.to_vec(),
         learners: learners.to_vec(),
         ..Default::default()
     };
+    assert_eq!(step(&state(&[1, 2], &[3])), Ok(()));
     check(state(&[], &[1]));
     check(state(&[1, 1], &[]));
     check(state(&[1, 2], &[2]));

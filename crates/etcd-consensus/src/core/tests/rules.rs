@@ -1,4 +1,4 @@
-//! The rules that keep raft 0.7.0 from losing entries or panicking, with one test each.
+//! The rules that raft 0.7.0 expects its user to keep, with one test each.
 
 use super::*;
 use crate::Position;
@@ -145,8 +145,8 @@ fn rule_several_rounds_can_be_in_progress() {
 
 #[test]
 fn rule_no_election_with_a_log_that_is_not_durable() {
-    // A voter that is alone in its configuration becomes the leader at once; raft asserts that its log is
-    // durable.
+    // A voter that is alone in its configuration becomes the leader at once; its log must be durable
+    // by then.
     let mut net = Net::new(2);
     net.elect(1);
     // Without a successor, the leader does not transfer its leadership first.
