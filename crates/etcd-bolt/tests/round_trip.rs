@@ -32,7 +32,7 @@ fn check(buckets: &Buckets) {
     let database = Database::open(file.as_slice()).unwrap();
     database.verify().unwrap();
     assert_eq!(&read(&database).unwrap(), buckets);
-    // bbolt panics when it deletes a row below a branch with only one child.
+    // bbolt requires two children in each branch.
     assert!(pages(&file).iter().all(|(kind, count)| *kind != BRANCH || *count >= 2), "{:?}", pages(&file));
 }
 

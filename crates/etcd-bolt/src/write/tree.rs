@@ -45,9 +45,8 @@ impl Tree {
 
     /// Adds a page to the branch of this level. If the branch is full, it is written first.
     ///
-    /// The last child is moved to the next branch, so that each branch has at least two children. bbolt's own
-    /// check accepts a branch with one child, but bbolt panics when a row below it is deleted ("parent must
-    /// have at least 2 children").
+    /// The last child is moved to the next branch, so that each branch has at least two children. bbolt
+    /// requires this.
     fn add_child(
         &mut self,
         pages: &mut Pages<'_>,

@@ -134,7 +134,7 @@ impl Decoder {
             Element::Message(body) => self.message(frame.slice(body..)),
             Element::EntriesHead(count) => {
                 self.partial_cost = 0;
-                self.charge(count.saturating_mul(8))?;
+                self.charge(lengths_bytes(count))?;
                 self.partial = Message {
                     r#type: MessageType::MsgApp as i32,
                     from: self.remote,
@@ -185,4 +185,9 @@ impl Decoder {
 
 fn malformed(source: prost::DecodeError) -> DecodeError {
     DecodeError::Malformed { source }
+}
+
+/// Returns the size in bytes of the length fields of `count` entries.
+pub(super) const fn lengths_bytes(count: u64) -> u64 {
+    count.saturating_mul(8)
 }

@@ -154,7 +154,7 @@ fn messages_above_the_limit_are_rejected_before_they_are_buffered() {
         (StreamKind::Message, u64::MAX.to_be_bytes().to_vec()),
         (StreamKind::MsgApp, [&[2][..], &huge].concat()),
         // An impossible number of entries, and an entry that is too large.
-        (StreamKind::MsgApp, [&[1][..], &u64::MAX.to_be_bytes()].concat()),
+        (StreamKind::MsgApp, [&[1][..], &huge].concat()),
         (StreamKind::MsgApp, [&[1][..], &1_u64.to_be_bytes(), &huge].concat()),
         // Many empty entries: small on the wire, but large in memory.
         (StreamKind::MsgApp, [&[1][..], &100_000_u64.to_be_bytes(), &[0; 8 * 20_000]].concat()),
@@ -163,6 +163,11 @@ fn messages_above_the_limit_are_rejected_before_they_are_buffered() {
         let outcome = decode(kind, &bytes, 4096);
         assert!(matches!(outcome, Err(DecodeError::TooLarge { limit: LIMIT })), "{:?}", &bytes[..9]);
     }
+}
+
+#[test]
+fn the_size_of_many_entries_does_not_wrap_around() {
+    assert_eq!([3, 1 << 61, u64::MAX].map(super::decoder::lengths_bytes), [24, u64::MAX, u64::MAX]);
 }
 
 #[test]

@@ -77,7 +77,7 @@ async fn time_to_live(State(Leases { node, answers }): State<Leases>, request: R
     };
     match node.time_to_live(question.id, question.keys).await {
         Ok(mut found) => {
-            // The header is empty, as in responses of etcd. Go's followers crash if it is missing.
+            // The header is empty, as in responses of etcd.
             found.header = Some(ResponseHeader::default());
             let message = LeaseInternalResponse { lease_time_to_live_response: Some(found) };
             match outgoing::body(share, message.encoded_len(), || message.encode_to_vec()) {
