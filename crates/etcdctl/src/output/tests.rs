@@ -197,6 +197,12 @@ fn endpoints() {
 }
 
 #[test]
+fn a_missing_header_is_printed_as_zeros() {
+    let fields = shown(&Reply::Alarms(AlarmResponse::default()), Format::Fields, false);
+    assert_eq!(fields, "\"ClusterID\" : 0\n\"MemberID\" : 0\n\"RaftTerm\" : 0\n");
+}
+
+#[test]
 fn alarms_users_and_roles() {
     let alarms = vec![AlarmMember { member_id: 161, alarm: 1 }];
     check(

@@ -29,25 +29,34 @@ pub(super) fn parse(line: &[u8]) -> Result<Compare, Failure> {
         "<" => CompareResult::Less,
         _ => return Err(invalid(format!("malformed comparison: {shown} (unknown operator {operator})"))),
     };
-    let number = |base| {
-        let text = String::from_utf8_lossy(value);
-        go::parse_int(&text, base).map_err(|_| invalid(format!("invalid txn compare request: {shown}")))
-    };
-    let (target, target_union) = match target.as_ref() {
-        "ver" | "version" => (CompareTarget::Version, TargetUnion::Version(number(10)?)),
-        "c" | "create" => (CompareTarget::Create, TargetUnion::CreateRevision(number(10)?)),
-        "m" | "mod" => (CompareTarget::Mod, TargetUnion::ModRevision(number(10)?)),
-        "val" | "value" => (CompareTarget::Value, TargetUnion::Value(value.clone())),
-        // Lease ids are always hexadecimal. Go's etcdctl panics for this target.
-        "lease" => (CompareTarget::Lease, TargetUnion::Lease(number(16)?)),
-        _ => return Err(invalid(format!("malformed comparison: {shown} (unknown target {target})"))),
-    };
+    let (target, target_union) = operand(&target, value, &shown)?;
     Ok(Compare {
         result: result as i32,
         target: target as i32,
         key: scanned.key.unwrap_or_default(),
         range_end: Bytes::new(),
         target_union: Some(target_union),
+    })
+}
+
+/// Parses the value for the target with this name. `shown` is the whole condition, for errors.
+pub(super) fn operand(
+    target: &str,
+    value: &Bytes,
+    shown: &str,
+) -> Result<(CompareTarget, TargetUnion), Failure> {
+    let number = |base| {
+        let text = String::from_utf8_lossy(value);
+        go::parse_int(&text, base).map_err(|_| invalid(format!("invalid txn compare request: {shown}")))
+    };
+    Ok(match target {
+        "ver" | "version" => (CompareTarget::Version, TargetUnion::Version(number(10)?)),
+        "c" | "create" => (CompareTarget::Create, TargetUnion::CreateRevision(number(10)?)),
+        "m" | "mod" => (CompareTarget::Mod, TargetUnion::ModRevision(number(10)?)),
+        "val" | "value" => (CompareTarget::Value, TargetUnion::Value(value.clone())),
+        // Lease ids are always hexadecimal.
+        "lease" => (CompareTarget::Lease, TargetUnion::Lease(number(16)?)),
+        _ => return Err(invalid(format!("malformed comparison: {shown} (unknown target {target})"))),
     })
 }
 

@@ -23,6 +23,12 @@ fn lines_are_split_into_words() {
 }
 
 #[test]
+fn lease_ids_are_hexadecimal() {
+    let parsed = compare::operand("lease", &"7b".into(), "").unwrap();
+    assert_eq!(parsed, (CompareTarget::Lease, TargetUnion::Lease(0x7b)));
+}
+
+#[test]
 fn valid_conditions() {
     for (line, result, target, union) in [
         (r#"mod("k") > "0""#, CompareResult::Greater, CompareTarget::Mod, TargetUnion::ModRevision(0)),
@@ -34,7 +40,6 @@ fn valid_conditions() {
             CompareTarget::Value,
             TargetUnion::Value("a b".into()),
         ),
-        (r#"lease("k") = "7b""#, CompareResult::Equal, CompareTarget::Lease, TargetUnion::Lease(0x7b)),
     ] {
         let compare = compare::parse(line.as_bytes()).unwrap();
         assert_eq!((compare.result, compare.target), (result as i32, target as i32), "{line}");
