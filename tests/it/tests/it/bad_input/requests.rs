@@ -1,6 +1,6 @@
 //! gRPC requests that are too large or invalid.
 
-use etcd_it::{is_go_3_4, runtime};
+use etcd_it::runtime;
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 use etcd_proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use etcd_proto::etcdserverpb::{
@@ -105,12 +105,8 @@ fn wrong_methods_messages_and_enum_values() {
         assert!(!kv.range(range(i64::MIN)).await.unwrap().into_inner().more, "no limit");
 
         let mut maintenance = MaintenanceClient::new(channel);
-        let alarm = AlarmRequest { action: 77, alarm: 77, ..AlarmRequest::default() };
-        if !is_go_3_4() {
-            // 3.4 panics in every member of the cluster.
-            let outcome = maintenance.alarm(alarm).await;
-            assert!(outcome.is_err() || outcome.is_ok_and(|answer| answer.into_inner().alarms.is_empty()));
-        }
+        let unknown_type = AlarmRequest { alarm: 77, ..AlarmRequest::default() };
+        assert_eq!(maintenance.alarm(unknown_type).await.unwrap().into_inner().alarms, []);
     });
     lone.wait_for_health(&mut server);
 }

@@ -270,6 +270,8 @@ fn add(random: &mut StdRng) -> pb::AuthUserAddRequest {
 fn grant(random: &mut StdRng) -> pb::AuthRoleGrantPermissionRequest {
     let name = (*ROLES[1..].choose(random).unwrap()).to_owned();
     let perm = if random.random_bool(0.02) { None } else { Some(permission(random)) };
+    // Every version of etcd must have a reason to refuse an invalid request.
+    let name = if perm.is_some() { name } else { "unknown".to_owned() };
     pb::AuthRoleGrantPermissionRequest { name, perm }
 }
 

@@ -95,10 +95,11 @@ pub(super) fn range(random: &mut StdRng, known: &Known) -> RangeRequest {
     let sorted = random.random_bool(0.4);
     let mut number = |last: i32| if sorted { random.random_range(0..=last) } else { 0 };
     let (mut sort_order, mut sort_target) = (number(2), number(4));
-    if random.random_bool(0.01) {
+    let is_invalid = random.random_bool(0.01);
+    if is_invalid {
         (sort_order, sort_target) = *[(3, 0), (0, 5), (-1, 0), (1, -1)].choose(random).unwrap();
     }
-    RangeRequest {
+    let range = RangeRequest {
         range_end: end(random, &key, known),
         key,
         limit: if random.random_bool(0.6) { 0 } else { random.random_range(-1..6) },
@@ -112,7 +113,9 @@ pub(super) fn range(random: &mut StdRng, known: &Known) -> RangeRequest {
         max_mod_revision: bound(random, known),
         min_create_revision: bound(random, known),
         max_create_revision: bound(random, known),
-    }
+    };
+    // Every version of etcd must have a reason to refuse an invalid range.
+    if is_invalid { RangeRequest { revision: i64::MAX, ..range } } else { range }
 }
 
 pub(super) fn put(random: &mut StdRng, known: &Known) -> PutRequest {

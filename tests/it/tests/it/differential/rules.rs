@@ -1,5 +1,6 @@
 //! The intended differences between this server, which has the behaviour of etcd 3.7, and etcd 3.4.
 
+use etcd_api::validate::needs_a_deleted_key;
 use etcd_proto::authpb::Permission;
 use etcd_proto::etcdserverpb::range_request::SortTarget;
 use etcd_proto::etcdserverpb::request_op::Request;
@@ -39,7 +40,7 @@ pub(super) fn is_refused_since(actor: Actor, call: &Call, ours: &Outcome) -> Res
             Err("the sort options are valid".to_owned())
         };
     }
-    if text == NO_KEY && matches!(call, Call::Txn(txn) if stops_go(&txn.success) || stops_go(&txn.failure)) {
+    if text == NO_KEY && matches!(call, Call::Txn(txn) if needs_a_deleted_key(txn)) {
         return Ok(true);
     }
     if let Call::RoleGrant(request) = call {
@@ -127,22 +128,6 @@ fn operations(branch: &[pb::RequestOp]) -> Vec<&Request> {
     all.collect()
 }
 
-/// Returns whether a put keeps the value or lease of a key after a delete up to the last key. Go's etcd stops if it runs
-/// such a branch, so this server refuses the transaction.
-fn stops_go(branch: &[pb::RequestOp]) -> bool {
-    let mut deleted_from = Vec::new();
-    operations(branch).into_iter().any(|operation| match operation {
-        Request::RequestDeleteRange(delete) if delete.range_end == "\0" => {
-            deleted_from.push(&delete.key);
-            false
-        }
-        Request::RequestPut(put) => {
-            (put.ignore_value || put.ignore_lease) && deleted_from.iter().any(|from| put.key >= **from)
-        }
-        _ => false,
-    })
-}
-
 /// Returns the response of etcd 3.4, changed to that of later versions.
 pub(super) fn later(call: &Call, ours: &Outcome, mut theirs: Outcome) -> Outcome {
     // Later versions store the hashes of compactions, and return the next one for an older revision.
@@ -204,8 +189,7 @@ fn without_leases_within(asked: &pb::TxnRequest, theirs: &mut pb::TxnResponse) {
     }
 }
 
-/// Returns whether 3.4 ignores parts of the transaction that need permissions: nested transactions, and
-/// the previous values and the leases of puts.
+/// Returns whether the permissions for a transaction depend on the version of etcd.
 fn needs_more_since(txn: &pb::TxnRequest) -> bool {
     txn.success.iter().chain(&txn.failure).any(|op| match &op.request {
         Some(Request::RequestPut(put)) => put.prev_kv || put.lease != 0,
@@ -214,8 +198,7 @@ fn needs_more_since(txn: &pb::TxnRequest) -> bool {
     })
 }
 
-/// Returns whether this server correctly refuses a watcher that 3.4 accepts: one for a permitted key and all
-/// later keys.
+/// Returns whether this server correctly refuses a watcher whose permissions depend on the version of etcd.
 pub(super) fn is_watch_refused_since(ours: &WatchResponse, create: &WatchCreateRequest) -> bool {
     create.range_end == "\0" && ours.created && ours.canceled && ours.cancel_reason.ends_with(DENIED.1)
 }

@@ -8,6 +8,9 @@ pub(super) const FORMATS: [&str; 5] = ["simple", "fields", "json", "protobuf", "
 /// Commands that print the same text in all formats, and leave a lease behind for some seconds.
 pub(super) const WITHOUT_FORMATS: &[&str] = &["lock"];
 
+/// Lines that are only compared in some formats.
+const SOME_FORMATS: &[(&str, &[&str])] = &[("alarm disarm", &["simple", "json", "protobuf", "table"])];
+
 /// The lines run after `script::LINES`, once with each format. `{turn}` is the number of the format.
 const LINES: &[(How, &str)] = &[
     // Keys.
@@ -85,7 +88,11 @@ pub(super) fn lines() -> Vec<(How, String)> {
             let (command, input) = line.split_at(line.find(" < ").unwrap_or(line.len()));
             format!("{command} --write-out={format}{input}")
         };
-        lines.extend(LINES.iter().map(|(how, line)| (*how, with_format(line))));
+        let is_compared =
+            |line| SOME_FORMATS.iter().all(|(other, formats)| *other != line || formats.contains(format));
+        lines.extend(
+            LINES.iter().filter(|(_, line)| is_compared(*line)).map(|(how, line)| (*how, with_format(line))),
+        );
     }
     lines
 }

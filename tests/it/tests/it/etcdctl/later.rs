@@ -24,10 +24,6 @@ const LATER: [(&str, &str, &str); 11] = [
 /// Returns whether this `etcdctl` has printed the same as Go's.
 pub(super) fn is_equal(how: How, line: &str, ours: &Answer, theirs: &Answer) -> bool {
     let line = line.strip_prefix(AS_ROOT).unwrap_or(line);
-    // Go's etcdctl 3.5 crashes if it has disarmed no alarm, and the format is `fields`.
-    if theirs.stderr == super::CRASH {
-        return ours.code == Some(0);
-    }
     if ours == theirs || ours.code != theirs.code {
         return ours == theirs;
     }

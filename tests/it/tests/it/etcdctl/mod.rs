@@ -21,9 +21,6 @@ use later::is_equal;
 use script::{COMMANDS, How, LINES};
 use sides::{Side, Version};
 
-/// The beginning of the standard error of a Go program that has crashed. The addresses after it are always different.
-const CRASH: &str = "panic: ";
-
 #[test]
 fn every_command_is_in_the_table_and_every_row_is_tested() {
     let (Some(old), Some(newer)) = (Version::Old.commands(), Version::Newer.commands()) else { return };
@@ -108,9 +105,6 @@ fn answer(side: &Side, hidden: &Replacements, how: How, line: &str) -> Answer {
     let message = message.and_then(|bytes| protobuf::describe(bytes));
     let mut answer = Answer::from(output);
     answer.stdout = message.unwrap_or(answer.stdout);
-    if answer.stderr.starts_with(CRASH) {
-        answer.stderr.truncate(CRASH.len());
-    }
     for text in [&mut answer.stdout, &mut answer.stderr] {
         *text = hidden.hide(text);
         match how {

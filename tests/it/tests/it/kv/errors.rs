@@ -72,7 +72,11 @@ fn refused() -> Vec<(&'static str, Call, (Code, &'static str))> {
         ("range without key", Call::Range(range("")), KEY_EMPTY),
         ("sort order 9", Call::Range(RangeRequest { sort_order: 9, ..range("k") }), SORT),
         ("sort order -1", Call::Range(RangeRequest { sort_order: -1, ..range("k") }), SORT),
-        ("sort target 77", Call::Range(RangeRequest { sort_target: 77, ..range("k") }), SORT),
+        (
+            "sort target 77",
+            Call::Range(RangeRequest { sort_target: 77, revision: 1 << 40, ..range("k") }),
+            SORT,
+        ),
         ("future", Call::Range(RangeRequest { revision: 1 << 40, ..range("k") }), FUTURE),
         ("compacted", Call::Range(RangeRequest { revision: 1, ..range("k") }), COMPACTED),
         (

@@ -155,7 +155,7 @@ fn a_member_that_was_killed_during_a_snapshot_can_join_later() {
     cluster.assert_equal_hashes(&runtime);
 }
 
-/// Go's etcd 3.7 would crash at the first entries of this log, which are from 3.5.
+/// A new member of another version may be unable to apply the old entries of a log.
 #[test]
 fn a_member_that_joins_after_the_version_was_increased_gets_a_snapshot() {
     let Some(go) = peer_etcd() else { return };

@@ -1,9 +1,12 @@
 //! Requests to members of Go's etcd with a leader of this server, and the other way round.
 
+use std::fs::File;
+use std::io::Read as _;
+
 use etcd_it::{Ctl, peer_etcd, runtime, server};
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 use etcd_proto::etcdserverpb::request_op::Request;
-use etcd_proto::etcdserverpb::{DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest};
+use etcd_proto::etcdserverpb::{DeleteRangeRequest, RangeRequest, RequestOp, TxnRequest};
 use serde_json::{Value, json};
 
 use super::cluster::Mixed;
@@ -53,23 +56,28 @@ fn a_follower_of_this_server_forwards_a_promotion_to_go_etcd() {
 }
 
 #[test]
-fn requests_that_harm_members_of_go_etcd_are_rejected() {
+fn a_transaction_whose_range_fails_does_not_get_into_the_log() {
     let Some(go) = peer_etcd() else { return };
     let (runtime, mut cluster) = (runtime(), led_by_ours(&go));
     assert_eq!(cluster.ctl().ok(&["put", "a", "1"]), "OK\n");
     let url = cluster.spec(1).client_url();
     runtime.block_on(async {
         let mut client = KvClient::connect(url).await.unwrap();
-        let all = DeleteRangeRequest { key: "a".into(), range_end: "\0".into(), prev_kv: false };
-        let keep = PutRequest { key: "a".into(), ignore_value: true, ..PutRequest::default() };
-        let deadly = txn(vec![Request::RequestDeleteRange(all), Request::RequestPut(keep)]);
-        assert_eq!(client.txn(deadly).await.unwrap_err().message(), "etcdserver: key not found");
-        let future = RangeRequest { key: "a".into(), revision: 99_999, ..RangeRequest::default() };
-        let put = PutRequest { key: "b".into(), value: "1".into(), ..PutRequest::default() };
-        let dividing = txn(vec![Request::RequestRange(future), Request::RequestPut(put)]);
-        let refused = client.txn(dividing).await.unwrap_err();
+        // These transactions delete keys that do not exist, so they change nothing on any member.
+        let request = |key: &'static str, revision| {
+            let range = RangeRequest { key: "a".into(), revision, ..RangeRequest::default() };
+            let delete = DeleteRangeRequest { key: key.into(), ..DeleteRangeRequest::default() };
+            txn(vec![Request::RequestRange(range), Request::RequestDeleteRange(delete)])
+        };
+        let refused = client.txn(request("is refused", 99_999)).await.unwrap_err();
         assert_eq!(refused.message(), "etcdserver: mvcc: required revision is a future revision");
+        client.txn(request("is proposed", 2)).await.unwrap();
     });
+    let segment = cluster.spec(1).data_dir.join("member/wal/0000000000000000-0000000000000000.wal");
+    let mut log = Vec::new();
+    File::open(segment).unwrap().take(1 << 20).read_to_end(&mut log).unwrap();
+    let log = String::from_utf8_lossy(&log);
+    assert_eq!((log.contains("is refused"), log.contains("is proposed")), (false, true));
     assert_eq!(cluster.ctl_of(0).ok(&["get", "", "--from-key"]), "a\n1\n");
     cluster.assert_equal_hashes(&runtime);
     cluster.assert_alive();
