@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ErrorKind};
 use clap::{ArgMatches, Command};
 
+use crate::word_order::move_commands_first;
 use crate::{Code, Failure};
 
 /// The reason why no command is run.
@@ -16,12 +17,14 @@ pub enum CommandLineError {
     Invalid(Failure),
 }
 
-/// Parses a command line. Without a valid subcommand, a group such as `snapshot` prints its help, and this is not an
+/// Parses a command line, whose first word is the program. Options can stand before their command; `arguments` is
+/// reordered then. Without a valid subcommand, a group such as `snapshot` prints its help, and this is not an
 /// error. `arguments` is then replaced by the words that request this help.
 ///
 /// # Errors
 /// If the command line is invalid or requests help.
 pub fn parse_words(command: Command, arguments: &mut Vec<OsString>) -> Result<ArgMatches, clap::Error> {
+    move_commands_first(&command, arguments);
     let parsed = command.clone().try_get_matches_from(&*arguments);
     match parsed.as_ref().err().and_then(group) {
         Some(group) => {

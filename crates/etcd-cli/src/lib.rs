@@ -31,6 +31,7 @@ mod options;
 mod progress;
 pub mod screen;
 pub mod table;
+mod word_order;
 
 pub use command_line_error::{CommandLineError, parse_words};
 pub use failure::{Code, Failure, chain};

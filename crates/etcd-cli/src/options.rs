@@ -11,7 +11,7 @@ use crate::go;
 /// Makes a command and its subcommands accept the same syntax as Go's library.
 ///
 /// Boolean flags accept `=false`. If an option is repeated, the last one counts. Subcommands can be
-/// abbreviated. Options can be at any position.
+/// abbreviated. [`parse_words`](crate::parse_words) also accepts options before their command.
 pub fn with_go_syntax(command: Command) -> Command {
     with_values_for_switches(with_simple_flags(command))
 }

@@ -4,7 +4,7 @@ use std::ffi::{OsStr, OsString};
 use std::fmt::Display;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
-use etcd_cli::{Code, CommandLineError, Failure, screen, with_go_syntax};
+use etcd_cli::{Code, CommandLineError, Failure, parse_words, screen, with_go_syntax};
 use etcd_http::Routes;
 use tracing::level_filters::LevelFilter;
 use tracing::{info, warn};
@@ -76,9 +76,8 @@ pub fn run<E: Display>(
 }
 
 fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Proxy, CommandLineError> {
-    let arguments = std::iter::once("etcd".into()).chain(arguments);
-    with_go_syntax(CommandLine::command())
-        .try_get_matches_from(arguments)
+    let mut arguments = std::iter::once("etcd".into()).chain(arguments).collect();
+    parse_words(with_go_syntax(CommandLine::command()), &mut arguments)
         .and_then(|matches| CommandLine::from_arg_matches(&matches))
         .map(|line| line.proxy)
         .map_err(|error| CommandLineError::from_clap("etcd", &error))
@@ -115,5 +114,21 @@ pub(crate) fn notify_ready() {
     match sd_notify::notify(&[sd_notify::NotifyState::Ready]) {
         Ok(()) => info!("notified the init system, if there is one, that the proxy is ready"),
         Err(error) => warn!(%error, "cannot notify the init system"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Source: etcd 3.7.1 `tests/e2e/gateway_test.go` starts the gateway like this.
+    #[test]
+    fn options_can_stand_before_start() {
+        let parsed = |line: &str| format!("{:?}", parse(line.split(' ').map(OsString::from)).expect(line));
+        assert_eq!(parsed("gateway --endpoints=a:1 start"), parsed("gateway start --endpoints=a:1"));
+        assert_eq!(
+            parsed("grpc-proxy --namespace start --debug start"),
+            parsed("grpc-proxy start --namespace start --debug")
+        );
     }
 }

@@ -32,6 +32,40 @@ fn options_are_parsed_like_in_go() {
     assert!(matches!(parse_line("endp stat", &[]).unwrap().command, Command::Endpoint(_)));
 }
 
+/// etcdctl 3.7.1 accepts the first four lines.
+#[test]
+fn options_can_stand_before_their_command() {
+    let parsed = |line: &str| format!("{:?}", parse_line(line, &[]).expect(line));
+    for (line, usual) in [
+        ("--rev=2 get a", "get a --rev=2"),
+        ("--hex --order ASCEND -w json get a", "get a --hex --order ASCEND -w json"),
+        (
+            "--peer-urls http://a:1 member --learner=true add x",
+            "member add x --learner --peer-urls http://a:1",
+        ),
+        (
+            "--endpoints a:1 endpoint --cluster status --endpoints b:1",
+            "endpoint status --cluster --endpoints a:1,b:1",
+        ),
+        ("--prefix watch a -- echo get", "watch a --prefix -- echo get"),
+    ] {
+        assert_eq!(parsed(line), parsed(usual));
+    }
+}
+
+/// All options are parsed behind the last command, so those of a group must be valid there.
+#[test]
+fn the_options_of_groups_belong_to_all_their_commands() {
+    fn check(command: &clap::Command) {
+        assert!(
+            !command.has_subcommands() || command.get_arguments().all(clap::Arg::is_global_set),
+            "{command}"
+        );
+        command.get_subcommands().for_each(check);
+    }
+    check(&definition());
+}
+
 #[test]
 fn variables_set_options() {
     let options =
