@@ -7,6 +7,8 @@ use crate::Algorithm;
 /// The type of the tokens that a member issues.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TokenOptions {
+    /// No tokens: users can only be identified by their certificates.
+    Disabled,
     /// Random tokens, stored in a table.
     Simple,
     /// Signed tokens.
@@ -58,7 +60,7 @@ impl TokenOptions {
     /// The default TTL of a JSON Web Token.
     pub const JWT_TTL: Duration = Duration::from_secs(300);
 
-    /// Parses `simple`, or `jwt,sign-method=…,pub-key=…,priv-key=…,ttl=…`. `duration` parses a duration in
+    /// Parses an empty text, `simple`, or `jwt,sign-method=…,pub-key=…,priv-key=…,ttl=…`. `duration` parses a duration in
     /// Go's format.
     ///
     /// # Errors
@@ -81,6 +83,7 @@ impl TokenOptions {
             options.push((name, value));
         }
         match kind {
+            "" => Ok(Self::Disabled),
             "simple" => Ok(Self::Simple),
             "jwt" => jwt(&options, duration).map(Self::Jwt),
             other => Err(OptionsError::Type(other.to_owned())),

@@ -7,7 +7,7 @@ use clap::builder::OsStringValueParser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, Command};
 
-use crate::flags::{self, FlagSpec};
+use crate::flags::{self, FlagSpec, Kind};
 
 /// Built only once, because in debug builds clap checks the whole table whenever it is built.
 static COMMAND: LazyLock<Command> = LazyLock::new(|| {
@@ -21,6 +21,8 @@ static COMMAND: LazyLock<Command> = LazyLock::new(|| {
 pub(crate) struct CommandLine {
     /// Flags with their values. If a flag is repeated, the last value counts.
     pub(crate) values: Vec<(&'static FlagSpec, String)>,
+    /// Probable mistakes.
+    pub(crate) warnings: Vec<String>,
     /// Whether there is a `-h` or `--help`.
     pub(crate) help: bool,
     /// The first argument that is not a flag.
@@ -46,8 +48,31 @@ pub(crate) fn parse(arguments: impl Iterator<Item = OsString>) -> Result<Command
         }
     }
     values.sort_by_key(|(index, ..)| *index);
-    let values = values.into_iter().map(|(_, flag, text)| (flag, text)).collect();
-    Ok(CommandLine { values, help: tokens.help, positional: tokens.positional })
+    let mut line = CommandLine { help: tokens.help, positional: tokens.positional, ..CommandLine::default() };
+    for (_, flag, text) in values {
+        line.push(flag, text);
+    }
+    Ok(line)
+}
+
+impl CommandLine {
+    /// Adds a value. As in etcd, repeated feature gates add up, and an empty list of URLs changes nothing.
+    fn push(&mut self, flag: &'static FlagSpec, text: String) {
+        if let Some((_, earlier)) = self.values.iter_mut().rfind(|(known, _)| known.name == flag.name) {
+            if flag.name == "feature-gates" {
+                *earlier = format!("{earlier},{text}");
+                return;
+            }
+            if flag.kind == Kind::Urls && text.is_empty() {
+                return;
+            }
+            if *earlier != text {
+                self.warnings
+                    .push(format!("--{} is given with different values; the last one counts", flag.name));
+            }
+        }
+        self.values.push((flag, text));
+    }
 }
 
 /// Returns the table as a clap command. Every flag has its value after `=`.

@@ -27,25 +27,40 @@ impl Config {
     pub fn auto_compaction(&self) -> Result<AutoCompaction, String> {
         parse(&self.auto_compaction_mode, &self.auto_compaction_retention)
     }
+
+    /// Returns a warning if the retention is valid, but probably a mistake.
+    pub(crate) fn auto_compaction_warning(&self) -> Option<String> {
+        let retention = &self.auto_compaction_retention;
+        let effect = match self.auto_compaction().ok()? {
+            AutoCompaction::Off if duration::is_negative(retention) => {
+                "is negative; all revisions are kept".to_owned()
+            }
+            AutoCompaction::Revisions(count) if retention.parse::<i64>().is_err() => {
+                format!("keeps {count} revisions, because --auto-compaction-mode is 'revision'")
+            }
+            _ => return None,
+        };
+        Some(format!("--auto-compaction-retention {retention:?} {effect}"))
+    }
 }
 
 fn parse(mode: &str, retention: &str) -> Result<AutoCompaction, String> {
     const HOUR: u64 = 3600;
+    const LONGEST: Duration = Duration::from_nanos(i64::MAX.unsigned_abs());
     let bad = || format!("error parsing CompactionRetention: time: invalid duration {retention:?}");
     let number = retention.parse::<i64>().ok().filter(|number| *number >= 0);
     match (mode, number) {
         (_, Some(0)) => Ok(AutoCompaction::Off),
         ("revision", Some(revisions)) => Ok(AutoCompaction::Revisions(revisions)),
-        // etcd would use the duration's nanoseconds as a number of revisions.
-        ("revision", None) => Err(format!(
-            "--auto-compaction-retention {retention:?} must be a number of revisions with --auto-compaction-mode 'revision'"
-        )),
         (_, Some(hours)) => {
-            let seconds = hours.cast_unsigned().checked_mul(HOUR).ok_or_else(bad)?;
-            Ok(AutoCompaction::Periodic(Duration::from_secs(seconds)))
+            let seconds = hours.cast_unsigned().saturating_mul(HOUR);
+            Ok(AutoCompaction::Periodic(Duration::from_secs(seconds).min(LONGEST)))
         }
+        (_, None) if retention.is_empty() || duration::is_negative(retention) => Ok(AutoCompaction::Off),
         (_, None) => match duration::parse(retention).ok_or_else(bad)? {
             Duration::ZERO => Ok(AutoCompaction::Off),
+            // etcd uses the nanoseconds as a number of revisions.
+            period if mode == "revision" => Ok(AutoCompaction::Revisions(period.as_nanos() as i64)),
             period => Ok(AutoCompaction::Periodic(period)),
         },
     }
@@ -68,13 +83,7 @@ mod tests {
             ("revision", "1000", Ok(AutoCompaction::Revisions(1000))),
             ("periodic", "x", Err("error parsing CompactionRetention: time: invalid duration \"x\"")),
             ("periodic", "-1", Err("error parsing CompactionRetention: time: invalid duration \"-1\"")),
-            (
-                "revision",
-                "5m",
-                Err(
-                    "--auto-compaction-retention \"5m\" must be a number of revisions with --auto-compaction-mode 'revision'",
-                ),
-            ),
+            ("revision", "5m", Ok(AutoCompaction::Revisions(300_000_000_000))),
         ] {
             assert_eq!(parse(mode, retention), want.map_err(str::to_owned), "{mode} {retention}");
         }

@@ -20,13 +20,27 @@ pub(crate) fn before_rules(config: &mut Config, from_file: bool) {
     let discovery = &config.discovery;
     let discovers = !discovery.url.is_empty()
         || !discovery.srv.is_empty()
-        || !discovery.srv_name.is_empty()
+        || (!discovery.srv_name.is_empty() && !from_file)
         || !discovery.endpoints.is_empty();
-    if discovers && !config.is_set("initial-cluster") {
+    // In a file, etcd cannot tell the default from a key with the same value.
+    let is_default =
+        flags::by_name("initial-cluster").is_some_and(|flag| flag.default == config.initial_cluster);
+    if discovers && is_default && (from_file || !config.is_set("initial-cluster")) {
         config.initial_cluster.clear();
     }
     if config.log_outputs.is_empty() {
         config.log_outputs = vec!["default".to_owned()];
+    }
+    for output in &mut config.log_outputs {
+        // etcd's logger also accepts the URL of a file.
+        if let Some(path) =
+            ["file:///", "file://localhost/"].iter().find_map(|start| output.strip_prefix(start))
+        {
+            *output = format!("/{path}");
+        }
+    }
+    if let Some(flag) = flags::by_name("distributed-tracing-address") {
+        or_default(&mut config.tracing.address, flag.default.to_owned());
     }
     or_default(&mut config.backend_batch_interval, Duration::from_millis(100));
     or_default(&mut config.backend_batch_limit, 10_000);
@@ -52,6 +66,7 @@ pub(crate) fn after_rules(config: &mut Config) -> Vec<Notice> {
         );
     }
     warnings.extend(idle_discovery_flags(config));
+    warnings.extend(config.auto_compaction_warning());
     if config.raft_read_timeout < MIN_RAFT_TIMEOUT {
         config.raft_read_timeout = MIN_RAFT_TIMEOUT;
         warnings.push("raft-read-timeout increased to minimum value: 5s".to_owned());

@@ -17,7 +17,13 @@ const UNITS: &[(&str, u64)] = &[
 /// Parses a duration. Returns `None` if the text is invalid, negative, or longer than 292 years (Go's limit).
 pub fn parse(text: &str) -> Option<Duration> {
     let mut rest = text.strip_prefix('+').unwrap_or(text);
-    if rest == "0" || rest == "-0" {
+    if let Some(unsigned) = text.strip_prefix('-') {
+        return Some(unsigned)
+            .filter(|text| !text.starts_with(['+', '-']))
+            .and_then(parse)
+            .filter(Duration::is_zero);
+    }
+    if rest == "0" {
         return Some(Duration::ZERO);
     }
     if rest.is_empty() {
@@ -31,6 +37,12 @@ pub fn parse(text: &str) -> Option<Duration> {
     }
     i64::try_from(total).ok()?;
     Some(Duration::from_nanos(total))
+}
+
+/// Returns whether a text is a valid duration below zero.
+pub(crate) fn is_negative(text: &str) -> bool {
+    let unsigned = text.strip_prefix('-').filter(|text| !text.starts_with('+'));
+    unsigned.and_then(parse).is_some_and(|duration| !duration.is_zero())
 }
 
 /// Parses one number with its unit, and returns the rest of the text.

@@ -1,9 +1,16 @@
 //! The configuration file, in YAML or JSON.
+//!
+//! # Source
+//! etcd `server/embed/config.go`, `configFromFile`. It converts the file to JSON with sorted keys, and Go's
+//! `encoding/json` ignores the case of keys.
 
-use figment::value::{Dict, Value};
+use std::collections::BTreeMap;
+
+use figment::value::Value;
 
 use crate::flags::{self, FlagSpec, Kind};
 use crate::value::{self, BadValue};
+use crate::yaml::{self, Node};
 
 /// The content of the file: values by flag, unknown keys, and mistakes.
 #[derive(Debug, Default)]
@@ -11,6 +18,8 @@ pub(crate) struct File {
     pub(crate) values: Vec<(&'static FlagSpec, Value)>,
     pub(crate) unknown: Vec<String>,
     pub(crate) mistakes: Vec<String>,
+    /// Probable mistakes with which etcd starts.
+    pub(crate) warnings: Vec<String>,
     /// Invalid words that etcd reports only when it validates the whole configuration.
     pub(crate) late: Vec<(&'static FlagSpec, String)>,
 }
@@ -18,113 +27,124 @@ pub(crate) struct File {
 /// Parses the text of a file. Mistakes in single values are in the result; an error means that the file is
 /// not valid YAML.
 pub(crate) fn parse(text: &str) -> Result<File, String> {
-    if text.trim().is_empty() {
-        return Ok(File::default());
+    let document = yaml::parse(text)?;
+    let mut file = File { warnings: document.warnings, ..File::default() };
+    match document.root {
+        Node::Null => {}
+        Node::Mapping(entries) => file.walk("", entries),
+        _ => return Err("it must consist of keys with values".to_owned()),
     }
-    let mut options = serde_saphyr::Options::default();
-    // A snippet in an error message could show a password.
-    options.with_snippet = false;
-    let dict: Option<Dict> =
-        serde_saphyr::from_str_with_options(text, options).map_err(|error| explain(&error))?;
-    let mut file = File::default();
-    file.walk("", dict.unwrap_or_default());
     Ok(file)
 }
 
-/// Returns the first line of the parser's message, without its hint for programmers.
-fn explain(error: &serde_saphyr::Error) -> String {
-    let text = error.to_string();
-    let line = text.lines().next().unwrap_or_default();
-    line.replace(", set DuplicateKeyPolicy in Options if acceptable", "")
+/// Decodes a file in UTF-8, or in UTF-16 with a byte order mark, as editors on Windows write it.
+pub(crate) fn decode(bytes: Vec<u8>) -> Option<String> {
+    let unit = match bytes.first_chunk() {
+        Some([0xff, 0xfe]) => u16::from_le_bytes,
+        Some([0xfe, 0xff]) => u16::from_be_bytes,
+        _ => return String::from_utf8(bytes).ok(),
+    };
+    let (pairs, []) = bytes.as_chunks() else { return None };
+    char::decode_utf16(pairs.iter().copied().map(unit)).collect::<Result<_, _>>().ok()
 }
 
 impl File {
-    fn walk(&mut self, prefix: &str, dict: Dict) {
-        for (key, value) in dict {
-            let path = if prefix.is_empty() { key } else { format!("{prefix}.{key}") };
-            match (find(&path), value) {
-                (_, Value::Empty(..)) => {}
-                (Some(flag), Value::String(_, text))
-                    if text.is_empty() && matches!(flag.kind, Kind::Choice(_)) => {}
-                (Some(flag), value) => self.take(flag, &path, &value),
-                (None, Value::Dict(_, dict)) if is_group(&path) => self.walk(&path, dict),
+    fn walk(&mut self, prefix: &str, entries: BTreeMap<String, Node>) {
+        for (key, node) in entries {
+            let path = format!("{prefix}{key}");
+            match (find(&path), node) {
+                (_, Node::Null) => {}
+                _ if key.contains('.') => self.unknown.push(path),
+                (Some(flag), node) => self.take(flag, &path, &node),
+                (None, Node::Mapping(entries)) if is_group(&path) => self.walk(&format!("{path}."), entries),
                 (None, _) if is_group(&path) => self.mistakes.push(format!("invalid {path}")),
                 (None, _) => self.unknown.push(path),
             }
         }
     }
 
-    fn take(&mut self, flag: &'static FlagSpec, path: &str, value: &Value) {
-        match typed(flag, value) {
+    fn take(&mut self, flag: &'static FlagSpec, path: &str, node: &Node) {
+        if let Some(usual) = flag.yaml.filter(|usual| *usual != path && flag.name != path) {
+            self.warnings.push(format!("key {path} in the configuration file is read as {usual}"));
+        }
+        match self.typed(flag, node) {
             Ok(value) => self.values.push((flag, value)),
             Err((BadValue::Unknown, text)) => self.late.push((flag, text)),
             Err((BadValue::Syntax(_), text)) if flag.name == "initial-cluster-state" => {
                 self.late.push((flag, text))
             }
-            // etcd ignores this key in a file, so any value is valid.
-            Err(_) if flag.name == "v2-deprecation" => {}
             Err((BadValue::Syntax(reason), text)) => {
                 let shown = if flag.secret { "***".to_owned() } else { text };
                 let shown = etcd_membership::Quoted(&shown).to_string();
-                self.mistakes.push(match flag.kind {
+                let mistake = match flag.kind {
                     Kind::Urls => format!("unexpected error setting up {path}: {reason}"),
                     _ => format!("invalid value {shown} for {path}: {reason}"),
-                });
+                };
+                // etcd does not check `v2-deprecation` in a file.
+                if flag.is_removed() || flag.name == "v2-deprecation" {
+                    self.warnings.push(format!("{mistake}; it is ignored"));
+                } else {
+                    self.mistakes.push(mistake);
+                }
             }
         }
+    }
+
+    /// Converts a value from the file. Lists may be YAML lists.
+    fn typed(&mut self, flag: &FlagSpec, node: &Node) -> Result<Value, (BadValue, String)> {
+        let refuse = |reason: &str| (BadValue::Syntax(reason.to_owned()), String::new());
+        let text = match node {
+            Node::List(items) if matches!(flag.kind, Kind::List | Kind::Set | Kind::Urls | Kind::Origins) => {
+                let texts: Option<Vec<String>> = items.iter().map(|item| as_argument(flag, item)).collect();
+                let texts = texts.ok_or_else(|| refuse("a list of texts is needed"))?;
+                if matches!(flag.kind, Kind::List | Kind::Set) {
+                    return Ok(Value::from(texts));
+                }
+                texts.join(",")
+            }
+            Node::List(_) => return Err(refuse("it cannot be a list")),
+            _ => as_argument(flag, node).ok_or_else(|| refuse("a single value is needed"))?,
+        };
+        self.warnings.extend(value::warning(flag, &text));
+        let text = if means_default(flag, &text) { flag.default } else { &text };
+        value::parse(flag, text).map_err(|error| (error, text.to_owned()))
     }
 }
 
 fn find(path: &str) -> Option<&'static FlagSpec> {
-    flags::all().find(|flag| flag.yaml == Some(path)).or_else(|| {
-        let flag = flags::by_name(path)?;
-        // A nested key is only valid at its own position.
-        flag.yaml.filter(|yaml| !yaml.contains('.')).map(|_| flag)
-    })
+    let is_same = |name: &str| name.eq_ignore_ascii_case(path);
+    // A nested key is only valid at its own position.
+    flags::all()
+        .find(|flag| flag.yaml.is_some_and(|key| is_same(key) || !key.contains('.') && is_same(flag.name)))
 }
 
 fn is_group(path: &str) -> bool {
-    flags::all()
-        .filter_map(|flag| flag.yaml)
-        .any(|yaml| yaml.strip_prefix(path).is_some_and(|rest| rest.starts_with('.')))
+    let keys = flags::all().filter_map(|flag| flag.yaml?.split_at_checked(path.len()));
+    keys.into_iter().any(|(group, rest)| group.eq_ignore_ascii_case(path) && rest.starts_with('.'))
 }
 
-/// Converts a value from the file. Numbers are nanoseconds for durations, and lists may be YAML lists. All
-/// other values have the same format as on the command line.
-fn typed(flag: &FlagSpec, value: &Value) -> Result<Value, (BadValue, String)> {
-    let refuse = |reason: &str| (BadValue::Syntax(reason.to_owned()), String::new());
-    if let Value::Array(_, items) = value {
-        if !matches!(flag.kind, Kind::List | Kind::Set | Kind::Urls | Kind::Origins) {
-            return Err(refuse("it cannot be a list"));
-        }
-        let texts: Option<Vec<String>> = items.iter().map(scalar).collect();
-        let texts = texts.ok_or_else(|| refuse("a list of texts is needed"))?;
-        if matches!(flag.kind, Kind::List | Kind::Set) {
-            return Ok(Value::from(texts));
-        }
-        let text = texts.join(",");
-        return value::parse(flag, &text).map_err(|error| (error, text));
+/// Returns whether etcd replaces this value in a file by the default, unlike on the command line.
+fn means_default(flag: &FlagSpec, text: &str) -> bool {
+    match flag.name {
+        "self-signed-cert-validity" => text == "0",
+        "cors" | "host-whitelist" => text.is_empty(),
+        _ => text.is_empty() && matches!(flag.kind, Kind::Choice(_) | Kind::Choices(_)),
     }
-    let text = scalar(value).ok_or_else(|| refuse("a single value is needed"))?;
-    if flag.kind == Kind::Duration
-        && let Value::Num(..) = value
-    {
-        return value::parse(flag, &format!("{text}ns")).map_err(|error| (error, text));
-    }
-    value::parse(flag, &text).map_err(|error| (error, text))
 }
 
-fn scalar(value: &Value) -> Option<String> {
-    match value {
-        Value::String(_, text) => Some(text.clone()),
-        Value::Char(_, c) => Some(c.to_string()),
-        Value::Bool(_, flag) => Some(flag.to_string()),
-        Value::Num(_, number) => match (number.to_i128(), number.to_u128(), number.to_f64()) {
-            (Some(number), ..) => Some(number.to_string()),
-            (None, Some(number), _) => Some(number.to_string()),
-            (None, None, number) => number.map(|number| number.to_string()),
-        },
-        Value::Empty(..) => Some(String::new()),
-        Value::Dict(..) | Value::Array(..) => None,
-    }
+/// Returns a scalar in the format of the command line. Numbers are nanoseconds for durations.
+fn as_argument(flag: &FlagSpec, node: &Node) -> Option<String> {
+    let text = match node {
+        Node::Plain(text) => text,
+        Node::Text(text) => return Some(text.clone()),
+        Node::Null => return Some(flag.default.to_owned()),
+        Node::List(_) | Node::Mapping(_) => return None,
+    };
+    let converted = match flag.kind {
+        Kind::Bool => yaml::boolean(text).map(|value| value.to_string()),
+        Kind::Uint | Kind::Uint32 | Kind::Int => yaml::integer(text).map(|number| number.to_string()),
+        Kind::Duration => yaml::integer(text).map(|number| format!("{number}ns")),
+        _ => None,
+    };
+    Some(converted.unwrap_or_else(|| text.clone()))
 }

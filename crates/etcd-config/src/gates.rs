@@ -25,6 +25,8 @@ const KNOWN: &[(&str, bool, bool)] = &[
 /// etcd's message for the first invalid item.
 pub(crate) fn parse(text: &str) -> Result<BTreeMap<&'static str, bool>, String> {
     let mut gates: BTreeMap<&str, bool> = KNOWN.iter().map(|(name, default, _)| (*name, *default)).collect();
+    // A gate that is named has priority over `AllAlpha` and `AllBeta`, at any position.
+    let mut named = BTreeMap::new();
     for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {
         let (name, value) = item.split_once('=').ok_or_else(|| format!("missing bool value for {item}"))?;
         let (name, value) = (name.trim(), value.trim());
@@ -39,10 +41,11 @@ pub(crate) fn parse(text: &str) -> Result<BTreeMap<&'static str, bool>, String> 
             _ => {
                 let known = KNOWN.iter().find(|gate| gate.0 == name);
                 let (name, ..) = known.ok_or_else(|| format!("unrecognized feature gate: {name}"))?;
-                gates.insert(name, value);
+                named.insert(*name, value);
             }
         }
     }
+    gates.extend(named);
     Ok(gates)
 }
 

@@ -62,12 +62,14 @@ pub(crate) struct Layers {
     layers: Vec<Layer>,
     pub(crate) explicit: BTreeSet<&'static str>,
     pub(crate) late: Vec<(&'static str, String)>,
+    /// Probable mistakes with which etcd starts.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl Layers {
     pub(crate) fn new() -> Self {
-        let (layers, explicit, late) = Default::default();
-        Self { defaults: Layer::defaults(), layers, explicit, late }
+        let (layers, explicit, late, warnings) = Default::default();
+        Self { defaults: Layer::defaults(), layers, explicit, late, warnings }
     }
 
     /// Adds a layer of texts on top. `describe` returns the message for an invalid value.
@@ -80,7 +82,7 @@ impl Layers {
         let mut mistakes = Vec::new();
         let mut layer = Layer::new(source);
         for (flag, text) in values {
-            self.explicit.insert(flag.name);
+            self.warnings.extend(value::warning(flag, text));
             match value::parse(flag, text) {
                 Ok(value) => {
                     self.late.retain(|(name, _)| *name != flag.name);
@@ -89,9 +91,15 @@ impl Layers {
                 Err(BadValue::Unknown) => self.late.push((flag.name, text.clone())),
                 Err(BadValue::Syntax(reason)) => {
                     let shown = if flag.secret { "***" } else { text.as_str() };
-                    mistakes.push(describe(flag, shown, &reason));
+                    let mistake = describe(flag, shown, &reason);
+                    if flag.is_removed() && layer.source != Source::Argument {
+                        self.warnings.push(format!("{mistake}; it is ignored"));
+                        continue;
+                    }
+                    mistakes.push(mistake);
                 }
             }
+            self.explicit.insert(flag.name);
         }
         self.layers.push(layer);
         mistakes
@@ -107,11 +115,27 @@ impl Layers {
         self.layers.push(layer);
     }
 
+    /// Ignores a removed setting with a warning, like etcd 3.7, if it is set. A flag on the command line is kept,
+    /// because etcd refuses it too.
+    pub(crate) fn ignore_removed(&mut self, flag: &'static str, reason: &str) {
+        if !matches!(self.find(flag), Some((_, Source::Variable | Source::File(_)))) {
+            return;
+        }
+        for layer in &mut self.layers {
+            layer.dict.remove(flag);
+        }
+        self.explicit.remove(flag);
+        self.warnings.push(format!("the setting {flag} is ignored, as in etcd 3.7: {reason}"));
+    }
+
     /// Moves values from old flag names to the new ones. Returns mistakes and warnings.
     pub(crate) fn rename(&mut self) -> (Vec<String>, Vec<String>) {
         let (mut mistakes, mut warnings) = (Vec::new(), Vec::new());
         let mut top = Layer::new(Source::Derived);
         for (old, new) in ALIASES {
+            if self.explicit.contains(new) {
+                self.ignore_removed(old, &format!("--{new} is set"));
+            }
             let Some(value) = self.take_explicit(old) else { continue };
             if self.explicit.contains(new) {
                 mistakes.push(format!(
@@ -124,8 +148,12 @@ impl Layers {
         }
         let mut gates = self.text("feature-gates");
         for (old, gate) in GATES {
+            let is_named = gates.split(',').any(|item| item.split('=').next().map(str::trim) == Some(gate));
+            if is_named {
+                self.ignore_removed(old, &format!("the feature gate {gate} is set"));
+            }
             let Some(value) = self.take_explicit(old).and_then(|value| value.to_bool()) else { continue };
-            if gates.split(',').any(|item| item.split('=').next() == Some(gate)) {
+            if is_named {
                 let set =
                     gates::parse(&gates).ok().and_then(|gates| gates.get(gate).copied()).unwrap_or_default();
                 mistakes.push(format!(

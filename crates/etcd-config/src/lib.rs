@@ -44,6 +44,7 @@ mod support;
 #[cfg(test)]
 mod tests;
 mod value;
+mod yaml;
 
 pub use compaction::AutoCompaction;
 pub use config::{

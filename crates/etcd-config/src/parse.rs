@@ -157,6 +157,7 @@ fn from_file(path: &str, read_file: impl FnOnce(&Path) -> io::Result<String>) ->
     notices.extend(file.unknown.into_iter().map(|key| Notice::KeyUnknown { key }));
     let mut layers = Layers::new();
     layers.push_values(Source::File(path.to_owned()), file.values);
+    layers.warnings = file.warnings;
     layers.late = file.late.into_iter().map(|(flag, text)| (flag.name, text)).collect();
     layers.explicit.extend(layers.late.iter().map(|(name, _)| *name));
     Ok(Values { layers, mistakes: file.mistakes, notices, from_file: true, has_bad_arguments: false })
@@ -173,6 +174,7 @@ fn from_environment(line: &CommandLine, environment: Environment, arguments: Lay
     });
     let notices = used.chain(environment.notices).collect();
     let mut layers = Layers::new();
+    layers.warnings.clone_from(&line.warnings);
     mistakes.extend(layers.push_texts(Source::Variable, &environment.values, describe_variable));
     // Parsed again, because arguments override the environment. Their mistakes were reported before.
     layers.push_texts(Source::Argument, &line.values, describe_argument);
@@ -189,7 +191,9 @@ pub(crate) struct Checked {
 /// Combines all values and checks them together.
 pub(crate) fn finish(values: Values) -> Result<Checked, Failure> {
     let Values { mut layers, mut mistakes, mut notices, from_file, .. } = values;
+    support::ignore_removed(&mut layers);
     let (conflicts, renamed) = layers.rename();
+    notices.extend(layers.warnings.drain(..).map(Notice::Warning));
     mistakes.extend(conflicts);
     let mut config = layers.extract().map_err(|error| Failure::plain(vec![error.to_string()]))?;
     derive::before_rules(&mut config, from_file);
@@ -250,10 +254,11 @@ fn refuse_word(word: &str) -> String {
 
 pub(crate) fn read_file(path: &Path) -> io::Result<String> {
     use io::Read as _;
-    let mut text = String::new();
-    let read = fs::File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_string(&mut text)?;
+    let mut bytes = Vec::new();
+    let read = fs::File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
     if u64::try_from(read).unwrap_or(u64::MAX) > MAX_FILE_BYTES {
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, "it is larger than 1 MiB"));
     }
-    Ok(text)
+    file::decode(bytes)
+        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is neither UTF-8 nor UTF-16"))
 }

@@ -1,9 +1,11 @@
 //! Features that are not supported, and flags that have no effect.
 //!
-//! If a flag in [`UNSUPPORTED`] is not at its default, the start fails. To support the flag, delete its line.
+//! If a flag in [`UNSUPPORTED`] is not at its default on the command line, the start fails. To support the flag, delete its line.
 
 use crate::config::Config;
 use crate::flags;
+use crate::inspect::Source;
+use crate::layers::Layers;
 
 /// Each flag, and what to do instead.
 pub(crate) const UNSUPPORTED: &[(&str, &str)] = &[
@@ -26,6 +28,25 @@ pub(crate) const NO_EFFECT: &[(&str, &str)] = &[
     ("proxy-write-timeout", "there is no v2 proxy"),
     ("proxy-read-timeout", "there is no v2 proxy"),
 ];
+
+/// Ignores keys and variables that would prevent the start here, but that etcd 3.7 does not read.
+pub(crate) fn ignore_removed(layers: &mut Layers) {
+    for (flag, instead) in UNSUPPORTED {
+        if layers.differs(flag) {
+            layers.ignore_removed(flag, instead);
+        }
+    }
+    let others = ["initial-cluster", "discovery-srv", "discovery-endpoints"];
+    let is_used = |flag: &&str| match layers.find(flag) {
+        Some((value, _)) if value.as_str() == Some("") => false,
+        Some((_, Source::Argument | Source::Variable)) => true,
+        _ => layers.differs(flag),
+    };
+    let other = others.into_iter().find(is_used);
+    if let Some(other) = other.filter(|_| layers.differs("discovery")) {
+        layers.ignore_removed("discovery", &format!("--{other} is set"));
+    }
+}
 
 /// Returns one line for each unsupported setting. `differs` tells whether a flag is not at its default.
 pub(crate) fn unsupported(config: &Config, differs: impl Fn(&str) -> bool) -> Vec<String> {

@@ -1,6 +1,8 @@
 //! Parses the value of a flag, with the messages of Go's flag package.
 
-use etcd_membership::Urls;
+use std::time::Duration;
+
+use etcd_membership::{Quoted, Urls};
 use figment::value::Value;
 
 use crate::duration;
@@ -27,10 +29,9 @@ pub(crate) fn parse(flag: &FlagSpec, text: &str) -> Result<Value, BadValue> {
         }
         Kind::Int => Value::from(parse_int(text).map_err(syntax)?),
         Kind::Duration => {
-            if text.starts_with('-') && duration::parse(&text[1..]).is_some_and(|value| !value.is_zero()) {
-                return Err(syntax("a duration cannot be negative"));
-            }
-            let value = duration::parse(text).ok_or_else(|| syntax("parse error"))?;
+            let value =
+                if duration::is_negative(text) { Some(Duration::ZERO) } else { duration::parse(text) };
+            let value = value.ok_or_else(|| syntax("parse error"))?;
             Value::from(u64::try_from(value.as_nanos()).map_err(|_| syntax("value out of range"))?)
         }
         Kind::Text => Value::from(text),
@@ -48,6 +49,10 @@ pub(crate) fn parse(flag: &FlagSpec, text: &str) -> Result<Value, BadValue> {
         }
         Kind::Choice(choices) if choices.contains(&text) => Value::from(text),
         Kind::Choice(_) => return Err(syntax("invalid value")),
+        Kind::Choices(choices) => match text.split(',').find(|word| !choices.contains(word)) {
+            Some(word) => return Err(syntax(&format!("invalid value {}", Quoted(word)))),
+            None => Value::from(text),
+        },
         // zap accepts any case, and uses its default for an empty word.
         Kind::Checked(_) if text.is_empty() && matches!(flag.name, "log-level" | "log-format") => {
             Value::from(flag.default)
@@ -62,6 +67,12 @@ pub(crate) fn parse(flag: &FlagSpec, text: &str) -> Result<Value, BadValue> {
         Kind::Checked(known) if known.is_empty() || known.contains(&text) => Value::from(text),
         Kind::Checked(_) => return Err(BadValue::Unknown),
     })
+}
+
+/// Returns a warning if a valid text is probably a mistake.
+pub(crate) fn warning(flag: &FlagSpec, text: &str) -> Option<String> {
+    (flag.kind == Kind::Duration && duration::is_negative(text))
+        .then(|| format!("--{} is negative; 0 is used", flag.name))
 }
 
 fn words(text: &str) -> Vec<&str> {
@@ -106,7 +117,8 @@ fn parse_uint(text: &str) -> Result<u64, &'static str> {
     u64::from_str_radix(digits, radix).map_err(|_| "value out of range")
 }
 
-fn parse_int(text: &str) -> Result<i64, &'static str> {
+/// Parses a number like Go's `strconv.ParseInt` with base 0.
+pub(crate) fn parse_int(text: &str) -> Result<i64, &'static str> {
     let (negative, digits) = match text.strip_prefix('-') {
         Some(digits) => (true, digits),
         None => (false, text.strip_prefix('+').unwrap_or(text)),

@@ -91,7 +91,11 @@ pub fn init(level: LevelFilter, format: Format, outputs: &[Output]) -> Result<()
             tracing::subscriber::set_global_default(lines.with(journal))
         }
     };
-    installed.map_err(|_| LogError::AlreadySet)
+    installed.map_err(|_| LogError::AlreadySet)?;
+    if outputs.iter().any(|output| matches!(output, Output::Rotated(_, rotation) if rotation.local_time)) {
+        tracing::warn!("--log-rotation-config-json: localtime has no effect; rotated files are named in UTC");
+    }
+    Ok(())
 }
 
 fn journal() -> Result<tracing_journald::Layer, LogError> {

@@ -27,7 +27,6 @@ fn types_and_options_are_parsed() {
 #[test]
 fn errors_name_the_mistake() {
     let check = |text: &str, expected: &str| assert_eq!(parse(text).unwrap_err().to_string(), expected);
-    check("", "unknown token type \"\"; use 'simple', or 'jwt' with its options");
     check("JWT", "unknown token type \"JWT\"; use 'simple', or 'jwt' with its options");
     check("jwt,ttl", "\"ttl\" is not an option; write name=value");
     check("jwt,a=b=c", "\"a=b=c\" is not an option; write name=value");

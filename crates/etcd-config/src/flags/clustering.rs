@@ -1,7 +1,7 @@
 //! Flags for clustering: how to find the cluster, and how members work together.
 
 use super::spec::FlagSpec;
-use super::spec::Kind::{Bool, Checked, Choice, Duration, Set, Text, Urls};
+use super::spec::Kind::{Bool, Checked, Choice, Choices, Duration, Set, Text, Urls};
 
 const fn flag(name: &'static str, kind: super::Kind, default: &'static str, help: &'static str) -> FlagSpec {
     FlagSpec::new(name, kind, default, help)
@@ -119,7 +119,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
     ),
     flag(
         "v2-deprecation",
-        Choice(&["write-only", "write-only-skip-check", "write-only-drop-data", "gone"]),
+        Choices(&["write-only", "write-only-skip-check", "write-only-drop-data", "gone"]),
         "write-only",
         "Deprecated; has no effect.",
     ),

@@ -11,6 +11,11 @@ const fn ignored(name: &'static str) -> FlagSpec {
     flag(name, Ignored, "", "Flag of etcd 0.4 or of its tests; ignored.").no_yaml()
 }
 
+pub(super) fn is_removed(name: &str) -> bool {
+    matches!(name, "discovery" | "discovery-proxy" | "enable-v2")
+        || PROXY.iter().chain(DEPRECATED).any(|flag| flag.name == name)
+}
+
 /// Old names and new names.
 pub(crate) const ALIASES: &[(&str, &str)] = &[
     ("experimental-backend-bbolt-freelist-type", "backend-bbolt-freelist-type"),

@@ -38,7 +38,7 @@ pub(super) const LOGGING: &[FlagSpec] = &[
         "log-rotation-config-json",
         Text,
         r#"{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}"#,
-        "Options for log rotation: size in megabytes, age in days, number of files, local time, compression.",
+        "Options for log rotation: size in megabytes, age in days, number of files, compression. Names are in UTC, also with localtime.",
     ),
     flag("warning-unary-request-duration", Duration, "300ms", "Log a warning if a request takes longer."),
 ];

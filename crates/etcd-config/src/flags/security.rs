@@ -23,7 +23,8 @@ pub(super) const FLAGS: &[FlagSpec] = &[
     .yaml("client-transport-security.client-cert-file"),
     flag("client-key-file", Text, "", "Key of --client-cert-file; has no effect here.")
         .yaml("client-transport-security.client-key-file"),
-    flag("client-crl-file", Text, "", "File with the list of revoked client certificates.").no_yaml(),
+    flag("client-crl-file", Text, "", "File with the list of revoked client certificates.")
+        .yaml("ClientTLSInfo.CRLFile"),
     flag("client-cert-allowed-hostname", List, "", "Host names that are allowed in client certificates.")
         .yaml("client-transport-security.allowed-hostname"),
     flag("trusted-ca-file", Text, "", "File with the trusted CA certificates for client certificates.")
@@ -64,7 +65,8 @@ pub(super) const FLAGS: &[FlagSpec] = &[
     flag("peer-auto-tls", Bool, "false", "Create a self-signed certificate for the peer port.")
         .yaml("peer-transport-security.auto-tls"),
     flag("self-signed-cert-validity", Uint, "1", "Validity of self-signed certificates, in years."),
-    flag("peer-crl-file", Text, "", "File with the list of revoked members' certificates.").no_yaml(),
+    flag("peer-crl-file", Text, "", "File with the list of revoked members' certificates.")
+        .yaml("PeerTLSInfo.CRLFile"),
     flag(
         "peer-skip-client-san-verification",
         Bool,
@@ -95,7 +97,12 @@ pub(super) const FLAGS: &[FlagSpec] = &[
 ];
 
 pub(super) const AUTH: &[FlagSpec] = &[
-    flag("auth-token", Text, "simple", "Type of tokens: 'simple', or 'jwt' with its options."),
+    flag(
+        "auth-token",
+        Text,
+        "simple",
+        "Type of tokens: 'simple', or 'jwt' with its options. If empty, users cannot log in with passwords.",
+    ),
     flag("bcrypt-cost", Uint, "10", "Cost of password hashing: 4 to 31."),
     flag("auth-token-ttl", Uint, "300", "Time for which a simple token is valid, in seconds."),
 ];

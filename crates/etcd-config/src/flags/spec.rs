@@ -42,6 +42,8 @@ pub enum Kind {
     Set,
     /// One of these words.
     Choice(&'static [&'static str]),
+    /// A comma-separated list of these words.
+    Choices(&'static [&'static str]),
     /// A word that is checked after all flags were parsed, with etcd's message.
     Checked(&'static [&'static str]),
     /// Accepted and ignored.
@@ -82,6 +84,11 @@ impl FlagSpec {
     /// Returns the environment variable. `None` for `--version`, which has none.
     pub fn variable(&self) -> Option<String> {
         (self.name != "version").then(|| format!("ETCD_{}", self.name.to_ascii_uppercase().replace('-', "_")))
+    }
+
+    /// Returns whether etcd 3.7 has removed the setting. It ignores the key and the variable then, and only refuses the flag.
+    pub(crate) fn is_removed(&self) -> bool {
+        super::legacy::is_removed(self.name)
     }
 
     /// Returns whether the flag needs no value, so that the next argument does not belong to it.

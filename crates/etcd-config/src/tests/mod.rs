@@ -5,6 +5,7 @@ mod inspect;
 mod random;
 mod sources;
 mod table;
+mod tolerance;
 mod validation;
 
 use std::io;

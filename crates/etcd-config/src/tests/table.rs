@@ -14,8 +14,10 @@ fn sample(flag: &FlagSpec) -> String {
         Kind::Uint | Kind::Uint32 | Kind::Int => "9876".to_owned(),
         Kind::Duration => "9876ms".to_owned(),
         Kind::Urls | Kind::Origins => "http://127.0.0.9:1".to_owned(),
-        Kind::Choice(words) | Kind::Checked(words) if !words.is_empty() => words[words.len() - 1].to_owned(),
-        Kind::Choice(_) | Kind::Checked(_) => String::new(),
+        Kind::Choice(words) | Kind::Choices(words) | Kind::Checked(words) if !words.is_empty() => {
+            words[words.len() - 1].to_owned()
+        }
+        Kind::Choice(_) | Kind::Choices(_) | Kind::Checked(_) => String::new(),
         Kind::Text | Kind::List | Kind::Set | Kind::Ignored => "sample".to_owned(),
     }
 }
@@ -24,7 +26,7 @@ fn yaml(flag: &FlagSpec, path: &str) -> String {
     let sample = match flag.kind {
         Kind::Duration => "9876000000".to_owned(),
         Kind::List => "[sample]".to_owned(),
-        Kind::Text | Kind::Choice(_) | Kind::Checked(_) => format!("\"{}\"", sample(flag)),
+        Kind::Text | Kind::Choice(_) | Kind::Choices(_) | Kind::Checked(_) => format!("\"{}\"", sample(flag)),
         _ => sample(flag),
     };
     let keys: Vec<&str> = path.split('.').collect();
@@ -39,6 +41,7 @@ fn yaml(flag: &FlagSpec, path: &str) -> String {
 #[test]
 fn every_flag_is_known_by_all_its_names() {
     for flag in flags::all() {
+        let is_ignored = support::UNSUPPORTED.iter().any(|(name, _)| *name == flag.name);
         let argument = format!("--{}={}", flag.name, sample(flag));
         if let Err(failure) = run(&[&argument], &[], Some("")) {
             assert_eq!(failure.exit_code, 1, "{argument}: {failure}");
@@ -51,7 +54,10 @@ fn every_flag_is_known_by_all_its_names() {
                         "{variable}"
                     );
                     let file = flag.name == "config-file";
-                    assert!(file || sample(flag).is_empty() || config.is_set(flag.name), "{variable}");
+                    assert!(
+                        file || is_ignored || sample(flag).is_empty() || config.is_set(flag.name),
+                        "{variable}"
+                    );
                 }
                 Ok(other) => panic!("{variable}: {other:?}"),
                 Err(failure) => {
@@ -67,7 +73,7 @@ fn every_flag_is_known_by_all_its_names() {
                         !notices.iter().any(|notice| matches!(notice, Notice::KeyUnknown { .. })),
                         "{yaml}"
                     );
-                    assert!(config.is_set(flag.name), "{yaml}");
+                    assert!(is_ignored || config.is_set(flag.name), "{yaml}");
                 }
                 Ok(other) => panic!("{yaml}: {other:?}"),
                 Err(failure) => assert!(!failure.to_string().contains("invalid value"), "{yaml}: {failure}"),
@@ -89,7 +95,7 @@ fn every_flag_changes_the_configuration() {
     let changes = |flag: &FlagSpec| {
         let is_gates = flag.name == "feature-gates";
         let mut values = vec![if is_gates { "CompactHashCheck=true".to_owned() } else { sample(flag) }];
-        if let Kind::Choice(words) | Kind::Checked(words) = flag.kind {
+        if let Kind::Choice(words) | Kind::Choices(words) | Kind::Checked(words) = flag.kind {
             values.extend(words.iter().map(ToString::to_string));
         }
         values.iter().any(|value| parsed(Some(format!("--{}={value}", flag.name))) != parsed(None))

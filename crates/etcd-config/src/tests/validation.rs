@@ -43,10 +43,6 @@ fn arguments_that_cannot_be_parsed_exit_with_2() {
         &["invalid value \"5\" for flag -backend-batch-interval: parse error"],
     );
     check(
-        &["--backend-batch-interval=-5s"],
-        &["invalid value \"-5s\" for flag -backend-batch-interval: a duration cannot be negative"],
-    );
-    check(
         &["--listen-peer-urls=http://a:1/"],
         &[
             "invalid value \"http://a:1/\" for flag -listen-peer-urls: URL must not contain a path: http://a:1/",
@@ -56,12 +52,10 @@ fn arguments_that_cannot_be_parsed_exit_with_2() {
         &["--proxy=maybe"],
         &["invalid value \"maybe\" for flag -proxy: invalid value (want one of: off, readonly, on)"],
     );
-    // etcd 3.5 was the last version that accepted it.
+    // etcd 3.5 was the last version that accepted it. `tests/e2e` of etcd 3.7.1 waits for this text.
     check(
         &["--v2-deprecation=not-yet"],
-        &[
-            "invalid value \"not-yet\" for flag -v2-deprecation: invalid value (want one of: write-only, write-only-skip-check, write-only-drop-data, gone)",
-        ],
+        &["invalid value \"not-yet\" for flag -v2-deprecation: invalid value \"not-yet\""],
     );
     check(
         &["--snapshot-count=x", "--pre-vote=x", "-election-timeout", ""],
@@ -253,10 +247,6 @@ fn a_bad_file_is_refused() {
             "unrecognized level: \"loud\"",
             "--election-timeout[100ms] should be at least as 5 times as --heartbeat-interval[100ms]",
         ],
-    );
-    check(
-        "name: a\nname: b",
-        &["could not parse the configuration file \"x\": duplicate mapping key: name at line 2, column 1"],
     );
     for yaml in ["[", "- a", "a: &x [*x]", "\u{0}", "just text"] {
         let failure = refuse_file(yaml);

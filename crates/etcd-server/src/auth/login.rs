@@ -54,8 +54,7 @@ impl ServerReplica {
             };
             if accounts.revision() == authenticator.state.revision() {
                 let who = Identity::new(name, auth_revision);
-                let token = authenticator.tokens.issue(&who, &secret, index);
-                return token.map_err(|error| Error::Unknown(error.to_string().into()));
+                return authenticator.tokens.issue(&who, &secret, index);
             }
             info!(user = name, "revision when password checked became stale; retrying");
         }

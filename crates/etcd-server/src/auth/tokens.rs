@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use aws_lc_rs::rand::SystemRandom;
+use etcd_api::Error;
 use etcd_apply::AuthEvent;
 use etcd_auth::{
-    Identity, Jwt, JwtOptions, KeyError, OptionsError, SignError, SimpleTokens, TokenOptions, VerifiedToken,
+    Identity, Jwt, JwtOptions, KeyError, OptionsError, SimpleTokens, TokenOptions, VerifiedToken,
 };
 use parking_lot::RwLock;
 use rand::distr::{Alphabetic, SampleString as _};
@@ -45,6 +46,7 @@ pub enum TokenError {
 
 /// The tokens of this member, of one type.
 pub(crate) enum Tokens {
+    Disabled,
     Simple { table: RwLock<SimpleTokens>, started: Instant },
     Jwt { jwt: Jwt, verified: RwLock<HashMap<Box<str>, VerifiedToken>>, random: SystemRandom },
 }
@@ -57,6 +59,10 @@ impl Tokens {
     /// [`TokenError`] if the flag or a key file is not valid.
     pub(crate) fn new(flag: &str, ttl: Duration) -> Result<Self, TokenError> {
         match TokenOptions::parse(flag, etcd_config::parse_duration)? {
+            TokenOptions::Disabled => {
+                warn!("--auth-token is empty: users cannot log in with passwords");
+                Ok(Self::Disabled)
+            }
             TokenOptions::Simple => {
                 warn!("simple token is not cryptographically signed");
                 let ttl = if ttl.is_zero() { SIMPLE_TTL } else { ttl };
@@ -86,6 +92,7 @@ impl Tokens {
                 let user = table.read().user(token, started.elapsed())?;
                 Some(Identity::new(user, revision))
             }
+            Self::Disabled => None,
             Self::Jwt { jwt, verified, .. } => verify(jwt, verified, token),
         }
     }
@@ -99,15 +106,18 @@ impl Tokens {
     pub(crate) fn secret(&self) -> String {
         match self {
             Self::Simple { .. } => Alphabetic.sample_string(&mut rand::rng(), LETTERS),
-            Self::Jwt { .. } => String::new(),
+            Self::Jwt { .. } | Self::Disabled => String::new(),
         }
     }
 
     /// Returns the token for a login that was applied at `index`.
-    pub(crate) fn issue(&self, who: &Identity, secret: &str, index: u64) -> Result<String, SignError> {
+    pub(crate) fn issue(&self, who: &Identity, secret: &str, index: u64) -> Result<String, Error> {
         match self {
             Self::Simple { .. } => Ok(SimpleTokens::text(secret, index)),
-            Self::Jwt { jwt, random, .. } => jwt.sign(who, since_1970(), random),
+            Self::Jwt { jwt, random, .. } => {
+                jwt.sign(who, since_1970(), random).map_err(|error| Error::Unknown(error.to_string().into()))
+            }
+            Self::Disabled => Err(Error::AuthFailed),
         }
     }
 }

@@ -64,7 +64,7 @@ async fn every_mistake_in_a_file_is_found() {
         ("initial-cluster: infra0=http://127.0.0.1:2380/path", "URL must not contain a path:"),
         ("initial-cluster: infra0=http://127.0.0.1", r#"URL address does not have the form "host:port":"#),
         ("initial-cluster-state: foo", r#"unexpected clusterState "foo""#),
-        ("discovery: http://127.0.0.1:9/token", "multiple discovery or bootstrap flags are set"),
+        ("discovery-srv: example.com", "multiple discovery or bootstrap flags are set"),
         ("listen-client-urls: http://example.com:2379", "expected IP in URL for binding"),
         ("heartbeat-interval: 100\nelection-timeout: 100", "should be at least as 5 times"),
         ("election-timeout: 60000", "is too long, and should be set less than 50000ms"),

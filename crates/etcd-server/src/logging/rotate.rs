@@ -37,23 +37,28 @@ pub struct Rotation {
     pub max_backups: Option<usize>,
     /// Whether rotated files are compressed.
     pub compress: bool,
+    /// Whether names in local time were requested. They are in UTC nevertheless, and a warning is logged.
+    pub local_time: bool,
 }
 
 /// The fields of `--log-rotation-config-json`. The units are megabytes, days and files. 0 means no limit, except that
-/// `maxsize` is then 100.
-#[derive(Deserialize)]
+/// `maxsize` is then 100. Negative limits count as 0.
+#[derive(Default, Deserialize)]
 #[serde(default)]
 struct JsonConfig {
     maxsize: u64,
-    maxage: u64,
-    maxbackups: usize,
+    maxage: i64,
+    maxbackups: i64,
     localtime: bool,
     compress: bool,
 }
 
-impl Default for JsonConfig {
-    fn default() -> Self {
-        Self { maxsize: 100, maxage: 0, maxbackups: 0, localtime: false, compress: false }
+impl JsonConfig {
+    /// Parses like Go's `encoding/json`: the case of keys does not matter, and null leaves a field unchanged.
+    fn parse(json: &str) -> serde_json::Result<Self> {
+        let fields: serde_json::Map<_, _> = serde_json::from_str(json)?;
+        let fields = fields.into_iter().filter(|(_, value)| !value.is_null());
+        serde_json::from_value(fields.map(|(key, value)| (key.to_ascii_lowercase(), value)).collect())
     }
 }
 
@@ -61,27 +66,24 @@ impl Rotation {
     /// Parses the value of `--log-rotation-config-json`.
     ///
     /// # Errors
-    /// [`LogError::Rotation`] if the JSON is not valid, or if `localtime` is set: names always contain the time in
-    /// UTC.
+    /// [`LogError::Rotation`] if the JSON is not valid.
     pub fn parse(json: &str) -> Result<Self, LogError> {
         let mistake = |text: String| LogError::Rotation { text };
-        let written: JsonConfig = serde_json::from_str(json).map_err(|error| {
+        let written = JsonConfig::parse(json).map_err(|error| {
             mistake(if error.is_syntax() || error.is_eof() {
                 format!("improperly formatted log rotation config: {error}")
             } else {
                 format!("invalid log rotation config: {error}")
             })
         })?;
-        if written.localtime {
-            return Err(mistake("localtime is not available: rotated files are named in UTC".to_owned()));
-        }
         let megabytes = if written.maxsize == 0 { 100 } else { written.maxsize };
         Ok(Self {
             max_bytes: megabytes.saturating_mul(1 << 20),
             max_age: (written.maxage > 0)
-                .then(|| Duration::from_secs(written.maxage.saturating_mul(24 * 60 * 60))),
-            max_backups: (written.maxbackups > 0).then_some(written.maxbackups),
+                .then(|| Duration::from_secs(written.maxage.unsigned_abs().saturating_mul(24 * 60 * 60))),
+            max_backups: usize::try_from(written.maxbackups).ok().filter(|count| *count > 0),
             compress: written.compress,
+            local_time: written.localtime,
         })
     }
 }

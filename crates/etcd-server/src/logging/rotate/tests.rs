@@ -13,20 +13,34 @@ fn rotation(json: &str) -> Result<Rotation, String> {
 #[test]
 fn the_flag_is_json_in_other_units() {
     let default = r#"{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}"#;
-    let expected = Rotation { max_bytes: 100 << 20, max_age: None, max_backups: None, compress: false };
+    let expected = Rotation {
+        max_bytes: 100 << 20,
+        max_age: None,
+        max_backups: None,
+        compress: false,
+        local_time: false,
+    };
     assert_eq!(rotation(default), Ok(expected.clone()));
-    assert_eq!(rotation("{}"), Ok(expected));
+    assert_eq!(rotation("{}"), Ok(expected.clone()));
+    // etcd 3.7.1 starts with this.
+    let found = rotation(r#"{"MaxSize": 1, "maxage": -1, "compress": null, "localtime": true}"#);
+    assert_eq!(found, Ok(Rotation { max_bytes: 1 << 20, local_time: true, ..expected }));
     let found = rotation(r#"{"maxsize": 1, "maxage": 2, "maxbackups": 3, "compress": true, "other": 1}"#);
     let age = Some(Duration::from_secs(2 * 86_400));
     assert_eq!(
         found,
-        Ok(Rotation { max_bytes: 1 << 20, max_age: age, max_backups: Some(3), compress: true })
+        Ok(Rotation {
+            max_bytes: 1 << 20,
+            max_age: age,
+            max_backups: Some(3),
+            compress: true,
+            local_time: false
+        })
     );
     for (json, text) in [
         ("{", "improperly formatted log rotation config: "),
         (r#"{"maxsize": "1"}"#, "invalid log rotation config: "),
         (r#"{"maxsize": -1}"#, "invalid log rotation config: "),
-        (r#"{"localtime": true}"#, "localtime is not available"),
     ] {
         let found = rotation(json).expect_err(json);
         assert!(found.contains(text), "{found}");
@@ -37,7 +51,8 @@ fn the_flag_is_json_in_other_units() {
 fn full_files_are_rotated_and_the_oldest_are_removed() -> anyhow::Result<()> {
     let directory = tempfile::tempdir()?;
     let path = directory.path().join("etcd.log");
-    let rotation = Rotation { max_bytes: 20, max_age: None, max_backups: Some(2), compress: true };
+    let rotation =
+        Rotation { max_bytes: 20, max_age: None, max_backups: Some(2), compress: true, local_time: false };
     for name in
         ["etcd-2020-01-01T00-00-00.000.log.gz", "etcd-2020-01-02T00-00-00.000.log", "etcd-other.log", "x.log"]
     {

@@ -209,3 +209,16 @@ fn invalid_token_flags_prevent_the_start() {
         assert!(ended.stderr.lines().any(|line| line.starts_with(said)), "{flag}: {}", ended.stderr);
     }
 }
+
+/// etcd 3.7.1 starts with an empty `--auth-token`. Source: its `server/auth/nop.go`.
+#[test]
+fn without_a_type_of_tokens_no_password_is_accepted() {
+    let lone = Lone::new();
+    let _server = lone.start_with(&["--auth-token="]);
+    runtime().block_on(async {
+        let url = lone.spec.client_url();
+        set_up(&url).await;
+        let (code, text) = refusal(connect_as(&url, "ann", ANN_PASSWORD).await.map(drop));
+        assert!(code == Code::InvalidArgument && text.contains("authentication failed"), "{text}");
+    });
+}

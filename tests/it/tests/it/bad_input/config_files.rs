@@ -41,7 +41,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ("initial-cluster: infra0=http://127.0.0.1:2380/path", "URL must not contain a path:"),
     ("initial-cluster: infra0=http://127.0.0.1", r#"URL address does not have the form "host:port":"#),
     ("initial-cluster-state: foo", r#"unexpected clusterState "foo""#),
-    ("discovery: http://127.0.0.1:9/token", "multiple discovery or bootstrap flags are set"),
+    ("discovery-srv: example.com", "multiple discovery or bootstrap flags are set"),
     (
         "discovery: http://127.0.0.1:9/token\ninitial-cluster: -\ninitial-cluster-state: existing",
         "discovery URL should not be set when joining existing initial cluster",
