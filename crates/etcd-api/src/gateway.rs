@@ -4,7 +4,7 @@
 //! used to convert the JSON value to the message, and the response to JSON. So the gateway supports the same calls as
 //! gRPC, with the same checks, limits, metrics and errors. The table of calls ([`Rpc`]) contains the paths.
 //!
-//! Wherever possible, responses are identical to those of etcd 3.4.
+//! Wherever possible, responses are those of etcd 3.7.1.
 //!
 //! Source: etcd `api/etcdserverpb/rpc.proto` (paths), grpc-gateway `runtime` (statuses, errors, streams).
 
@@ -27,11 +27,11 @@ use etcd_http::{Client, long_work};
 use etcd_proto::schema::{METHODS, Method};
 use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{HeaderMap, Request, Response, StatusCode, Version};
-use tonic::{Code, Status};
+use tonic::Status;
 
 use crate::api::{Arrival, Gate, SMALL, size_of_waiting};
 use crate::body::RequestBody;
-use crate::grpc::{Body, Rpc};
+use crate::grpc::{Body, Rpc, deadline};
 use crate::http::text;
 use crate::serve::Remote;
 use crate::{Access, Api};
@@ -83,10 +83,14 @@ async fn answer_call(api: Api, request: Request<RequestBody>, remote: Remote) ->
         return text(StatusCode::BAD_REQUEST, COMMON_NAME_IGNORED).map(Body::http);
     }
     let Some((rpc, method)) = call_of(parts.uri.path()) else {
-        return text(StatusCode::NOT_FOUND, "Not Found\n").map(Body::http);
+        return failure(&Status::not_found("Not Found"));
     };
     if parts.method != http::Method::POST {
-        return text(StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n").map(Body::http);
+        return failure(&Status::unimplemented("Method Not Allowed"));
+    }
+    if deadline::timeout(&parts.headers).is_err() {
+        let value = parts.headers.get("grpc-timeout").map(HeaderValue::as_bytes).unwrap_or_default();
+        return failure(&Status::invalid_argument(format!("invalid grpc-timeout: {}", value.escape_ascii())));
     }
     let headers = call_headers(&parts.headers);
     let limit = if rpc.access() == Access::Open { SMALL } else { api.json_limit() };
@@ -119,15 +123,15 @@ const CONVERTED_AT_ONCE: usize = 32 << 10;
 
 impl Gateway {
     async fn unary(mut self, mut values: Values) -> Result<Response<Body>, Status> {
-        let first = self.first(&mut values, Code::InvalidArgument).await?;
+        let first = self.first(&mut values).await?;
         let json = first.unwrap_or_else(|| Bytes::from_static(b"{}"));
         let frame = if json.len() > CONVERTED_AT_ONCE {
             let method = self.method;
-            let convert = move || frame(method, &json, Code::InvalidArgument);
+            let convert = move || frame(method, &json);
             let converted = tokio::task::spawn_blocking(|| long_work(convert)).await;
             converted.map_err(|_| Status::internal("the request cannot be converted"))??
         } else {
-            frame(self.method, &json, Code::InvalidArgument)?
+            frame(self.method, &json)?
         };
         drop(values);
         let response = self.call(axum::body::Body::from(frame)).await;
@@ -135,13 +139,13 @@ impl Gateway {
     }
 
     /// Returns the first value of the body. There is a timeout for it.
-    async fn first(&mut self, values: &mut Values, code: Code) -> Result<Option<Bytes>, Status> {
+    async fn first(&mut self, values: &mut Values) -> Result<Option<Bytes>, Status> {
         let limit = self.api.request_read_timeout();
         let unfinished = self.unfinished.take();
         let first = async {
             match &unfinished {
-                Some(unfinished) => unfinished.wait(values.next(code)).await?,
-                None => values.next(code).await,
+                Some(unfinished) => unfinished.wait(values.next()).await?,
+                None => values.next().await,
             }
         };
         tokio::time::timeout(limit, first)
@@ -165,10 +169,11 @@ impl Gateway {
 }
 
 /// Converts a JSON value to a message with its frame.
-fn frame(method: &Method, json: &[u8], code: Code) -> Result<Bytes, Status> {
+fn frame(method: &Method, json: &[u8]) -> Result<Bytes, Status> {
     let mut frame = Vec::with_capacity(PREFIX + json.len());
     frame.put_bytes(0, PREFIX);
-    decode::message(method.request, json, &mut frame).map_err(|mistake| Status::new(code, mistake.0))?;
+    decode::message(method.request, json, &mut frame)
+        .map_err(|mistake| Status::invalid_argument(mistake.0))?;
     let length = u32::try_from(frame.len() - PREFIX).map_err(|_| Status::resource_exhausted("too large"))?;
     frame[1..PREFIX].copy_from_slice(&length.to_be_bytes());
     Ok(frame.into())

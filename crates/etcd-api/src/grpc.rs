@@ -7,7 +7,7 @@
 mod admission;
 mod body;
 mod call;
-mod deadline;
+pub(crate) mod deadline;
 mod deferred;
 mod health;
 mod leader;

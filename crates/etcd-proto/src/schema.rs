@@ -48,6 +48,8 @@ pub struct Field {
     pub kind: Kind,
     /// Whether the field is a list.
     pub is_repeated: bool,
+    /// The name of the `oneof` that the field is a member of.
+    pub oneof: Option<&'static str>,
 }
 
 /// The kind of a field's value.
@@ -68,8 +70,6 @@ pub enum Kind {
 /// An enumeration.
 #[derive(Debug)]
 pub struct Enum {
-    /// The name in Go: `etcdserverpb.RangeRequest_SortOrder`.
-    pub name: &'static str,
     /// Numbers and names, in the order of the `.proto` file.
     pub values: &'static [(i32, &'static str)],
 }

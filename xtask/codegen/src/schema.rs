@@ -99,21 +99,19 @@ fn write_message(out: &mut String, name: &str, message: &DescriptorProto) -> any
         };
         writeln!(
             out,
-            "        Field {{ number: {}, name: {:?}, json_name: {:?}, kind: Kind::{kind}, is_repeated: {} }},",
+            "        Field {{ number: {}, name: {:?}, json_name: {:?}, kind: Kind::{kind}, is_repeated: {}, oneof: {:?} }},",
             field.number(),
             field.name(),
             field.json_name(),
             field.label() == Label::Repeated,
+            field.oneof_index.map(|index| message.oneof_decl[index as usize].name()),
         )?;
     }
     Ok(writeln!(out, "    ],\n}};")?)
 }
 
 fn write_enum(out: &mut String, name: &str, values: &EnumDescriptorProto) -> anyhow::Result<()> {
-    // Go joins the names of nested types with underscores.
-    let (package, inner) = name[1..].split_once('.').with_context(|| format!("{name} has no package"))?;
-    let go_name = format!("{package}.{}", inner.replace('.', "_"));
-    writeln!(out, "static {}: Enum = Enum {{\n    name: {go_name:?},\n    values: &[", constant(name))?;
+    writeln!(out, "static {}: Enum = Enum {{\n    values: &[", constant(name))?;
     for value in &values.value {
         writeln!(out, "        ({}, {:?}),", value.number(), value.name())?;
     }

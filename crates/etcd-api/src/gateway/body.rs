@@ -2,7 +2,7 @@
 
 use bytes::{Bytes, BytesMut};
 use tokio::task::yield_now;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::scan::Scanner;
 use crate::api::Gate;
@@ -35,13 +35,13 @@ impl Values {
     /// Cancel safety: no data is lost.
     ///
     /// # Errors
-    /// The code `invalid_json` if the data is not JSON, `ResourceExhausted` if a value is too large, and the errors of
+    /// `InvalidArgument` if the data is not JSON, `ResourceExhausted` if a value is too large, and the errors of
     /// [`Gate::next`].
-    pub(super) async fn next(&mut self, invalid_json: Code) -> Result<Option<Bytes>, Status> {
+    pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
             let end = self.buffer.len().min(self.scanned + SCANNED_AT_ONCE);
             let found = self.scanner.feed(&self.buffer[self.scanned..end]);
-            if let Some(used) = found.map_err(|wrong| Status::new(invalid_json, wrong.0))? {
+            if let Some(used) = found.map_err(|wrong| Status::invalid_argument(wrong.0))? {
                 return Ok(Some(self.take(self.scanned + used)));
             }
             self.scanned = end;
@@ -57,7 +57,7 @@ impl Values {
                 Some(data) => self.buffer.extend_from_slice(&data),
                 None if !self.scanner.began() => return Ok(None),
                 None if self.scanner.is_complete_number() => return Ok(Some(self.take(self.scanned))),
-                None => return Err(Status::new(invalid_json, "unexpected EOF")),
+                None => return Err(Status::invalid_argument("unexpected EOF")),
             }
         }
     }
@@ -86,14 +86,14 @@ mod tests {
     async fn values_come_one_by_one_however_they_are_cut() {
         let mut values = values(&["{\"a\"", ":1}{\"b\":", "[]}\n", "\n 7"]);
         for expected in ["{\"a\":1}", "{\"b\":[]}", "\n\n 7"] {
-            let found = values.next(Code::InvalidArgument).await.expect("JSON").expect("a value");
+            let found = values.next().await.expect("JSON").expect("a value");
             assert_eq!(found, expected);
         }
-        assert!(values.next(Code::InvalidArgument).await.expect("the end").is_none());
+        assert!(values.next().await.expect("the end").is_none());
     }
 
     #[tokio::test]
-    async fn invalid_json_gets_the_given_code() {
+    async fn invalid_and_large_values_are_refused() {
         for (pieces, code, text) in [
             (&["{"][..], Code::InvalidArgument, "unexpected EOF"),
             (
@@ -107,7 +107,7 @@ mod tests {
                 "a JSON value is larger than 20 bytes",
             ),
         ] {
-            let found = values(pieces).next(Code::InvalidArgument).await.expect_err(text);
+            let found = values(pieces).next().await.expect_err(text);
             assert_eq!((found.code(), found.message()), (code, text));
         }
     }

@@ -1,8 +1,7 @@
 //! Converts protobuf to JSON with the table of messages.
 //!
 //! The JSON is the same as that of etcd's gateway. Field names are those of the `.proto` file, in the order of their
-//! numbers. Zeros are omitted, 64-bit numbers are strings, enums are names, and bytes are base64. Characters with a
-//! meaning in HTML are escaped.
+//! numbers. Zeros are omitted, 64-bit numbers are strings, enums are names, and bytes are base64.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -189,7 +188,7 @@ fn scalar(kind: Kind, value: u64, out: &mut Vec<u8>) {
     out.extend_from_slice(text.as_bytes());
 }
 
-/// Appends a string in the format of Go's `encoding/json`.
+/// Appends a string in the format of Go's `protojson`.
 pub(super) fn string(text: &str, out: &mut Vec<u8>) {
     out.push(b'"');
     for letter in text.chars() {
@@ -199,7 +198,9 @@ pub(super) fn string(text: &str, out: &mut Vec<u8>) {
             '\n' => out.extend_from_slice(b"\\n"),
             '\r' => out.extend_from_slice(b"\\r"),
             '\t' => out.extend_from_slice(b"\\t"),
-            '\0'..='\u{1f}' | '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
+            '\u{8}' => out.extend_from_slice(b"\\b"),
+            '\u{c}' => out.extend_from_slice(b"\\f"),
+            '\0'..='\u{1f}' => {
                 out.extend_from_slice(format!("\\u{:04x}", u32::from(letter)).as_bytes());
             }
             plain => out.extend_from_slice(plain.encode_utf8(&mut [0; 4]).as_bytes()),

@@ -20,13 +20,13 @@ impl Gateway {
     pub(super) async fn stream(mut self, mut values: Values) -> Result<Response<Body>, Status> {
         let method = self.method;
         let body = if method.streams_requests {
-            // etcd returns the code `Unknown` for mistakes in a stream.
-            let first = self.first(&mut values, Code::Unknown).await?;
-            let first = first.map(|json| frame(method, &json, Code::Unknown)).transpose()?;
+            // etcd 3.7 does not report an invalid first value, so a watch would wait forever.
+            let first = self.first(&mut values).await?;
+            let first = first.map(|json| frame(method, &json)).transpose()?;
             requests(method, first, values)
         } else {
-            let first = self.first(&mut values, Code::InvalidArgument).await?;
-            frame(method, first.as_deref().unwrap_or(b"{}"), Code::InvalidArgument)?.into()
+            let first = self.first(&mut values).await?;
+            frame(method, first.as_deref().unwrap_or(b"{}"))?.into()
         };
         let (parts, body) = self.call(body).await.into_parts();
         let mut answers =
@@ -54,8 +54,8 @@ fn requests(method: &'static Method, first: Option<Bytes>, values: Values) -> ax
         if is_over {
             return None;
         }
-        let json = values.next(Code::Unknown).await.ok()??;
-        let frame = frame(method, &json, Code::Unknown).ok()?;
+        let json = values.next().await.ok()??;
+        let frame = frame(method, &json).ok()?;
         Some((frame, values))
     });
     let frames = stream::iter(first).chain(rest).map(Ok::<_, std::convert::Infallible>);

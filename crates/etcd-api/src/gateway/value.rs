@@ -30,20 +30,17 @@ pub(super) fn elements(array: &[u8]) -> impl Iterator<Item = &[u8]> {
     Items { text: array, at: 1 }
 }
 
-/// Returns the keys and values of an object, in their original order.
-pub(super) fn members(object: &[u8]) -> impl Iterator<Item = (Cow<'_, str>, &[u8])> {
+/// Returns the keys, with their quotes, and the values of an object, in their original order.
+pub(super) fn members(object: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
     let mut items = Items { text: object, at: 1 };
-    std::iter::from_fn(move || {
-        let key = items.next()?;
-        Some((text(key), items.next()?))
-    })
+    std::iter::from_fn(move || Some((items.next()?, items.next()?)))
 }
 
-/// Returns the text of a string. As in Go, invalid Unicode becomes the replacement character.
-pub(super) fn text(string: &[u8]) -> Cow<'_, str> {
+/// Returns the text of a string. Returns `None` if it is not valid Unicode.
+pub(super) fn text(string: &[u8]) -> Option<Cow<'_, str>> {
     let inner = string.get(1..string.len() - 1).unwrap_or_default();
     if !inner.contains(&b'\\') {
-        return String::from_utf8_lossy(inner);
+        return std::str::from_utf8(inner).ok().map(Cow::Borrowed);
     }
     let mut plain = Vec::with_capacity(inner.len());
     let mut at = 0;
@@ -56,7 +53,7 @@ pub(super) fn text(string: &[u8]) -> Cow<'_, str> {
         let escape = inner.get(at).copied().unwrap_or_default();
         at += 1;
         if escape == b'u' {
-            let (letter, used) = letter(&inner[at.min(inner.len())..]);
+            let (letter, used) = letter(&inner[at.min(inner.len())..])?;
             at += used;
             plain.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
         } else {
@@ -70,20 +67,17 @@ pub(super) fn text(string: &[u8]) -> Cow<'_, str> {
             });
         }
     }
-    Cow::Owned(String::from_utf8_lossy(&plain).into_owned())
+    String::from_utf8(plain).ok().map(Cow::Owned)
 }
 
 /// Returns the character of `hhhh` or `hhhh\uhhhh`, and the number of bytes that it takes.
-fn letter(digits: &[u8]) -> (char, usize) {
-    let Some(first) = unit(digits) else { return (char::REPLACEMENT_CHARACTER, 4) };
+fn letter(digits: &[u8]) -> Option<(char, usize)> {
+    let first = unit(digits)?;
     if let Some(plain) = char::from_u32(u32::from(first)) {
-        return (plain, 4);
+        return Some((plain, 4));
     }
-    let second = digits.get(4..).and_then(|rest| rest.strip_prefix(b"\\u")).and_then(unit);
-    match second.and_then(|second| char::decode_utf16([first, second]).next()?.ok()) {
-        Some(pair) => (pair, 10),
-        None => (char::REPLACEMENT_CHARACTER, 4),
-    }
+    let second = unit(digits.get(4..)?.strip_prefix(b"\\u")?)?;
+    Some((char::decode_utf16([first, second]).next()?.ok()?, 10))
 }
 
 fn unit(digits: &[u8]) -> Option<u16> {
@@ -168,7 +162,7 @@ mod tests {
             [("a", b"1"), ("b\n", br#"[1,{"c":"]}"}]"#), ("d", br#""x\"y""#), ("e", b"{ }")];
         assert_eq!(found.len(), expected.len());
         for ((key, value), (expected_key, expected_value)) in found.into_iter().zip(expected) {
-            assert_eq!((key.as_ref(), value), (expected_key, expected_value));
+            assert_eq!((text(key).expect("a text").as_ref(), value), (expected_key, expected_value));
         }
         let array: Vec<&[u8]> = elements(b"[ 1 ,[], \"a,b\" ,null ]").collect();
         assert_eq!(array, [&b"1"[..], b"[]", b"\"a,b\"", b"null"]);
@@ -181,10 +175,12 @@ mod tests {
         for (json, expected) in [
             (&br#""plain""#[..], "plain"),
             (br#""\"\\\/\b\f\n\r\t""#, "\"\\/\u{8}\u{c}\n\r\t"),
-            (br#""\u00e4\ud83d\ude00\ud83d!""#, "\u{e4}\u{1f600}\u{fffd}!"),
-            (b"\"\xff\"", "\u{fffd}"),
+            (br#""\u00e4\ud83d\ude00!""#, "\u{e4}\u{1f600}!"),
         ] {
-            assert_eq!(text(json), expected);
+            assert_eq!(text(json).as_deref(), Some(expected));
+        }
+        for invalid in [&br#""\ud83d!""#[..], b"\"\xff\""] {
+            assert_eq!(text(invalid), None);
         }
     }
 }

@@ -56,12 +56,14 @@ async fn errors_have_a_status_a_text_and_a_code() {
             "etcdserver: mvcc: required revision is a future revision",
             11,
         ),
-        ("/v3/lease/keepalive", "x", 500, "invalid character 'x' looking for beginning of value", 2),
+        ("/v3/lease/keepalive", "x", 400, "invalid character 'x' looking for beginning of value", 3),
     ] {
         let answer = post(&server, path, body).await;
-        let expected = format!(r#"{{"error":"{text}","message":"{text}","code":{code}}}"#);
+        let expected = format!(r#"{{"code":{code},"message":"{text}","error":"{text}"}}"#);
         assert_eq!((answer.status, answer.body), (status, expected), "{path} {body}");
     }
+    let answer = send(&server, "POST", "/v3/kv/range", "Grpc-Timeout: x\r\n", "").await;
+    assert!(answer.status == 400 && answer.body.contains("invalid grpc-timeout: x"), "{}", answer.body);
     server.memory.state().leader = 0;
     let answer =
         send(&server, "POST", "/v3/kv/range", "Grpc-Metadata-hasleader: true\r\n", r#"{"key":"YQ=="}"#).await;
@@ -72,10 +74,14 @@ async fn errors_have_a_status_a_text_and_a_code() {
 async fn what_is_no_call_is_refused() {
     let server = Server::start().await;
     let found = post(&server, "/v3/nothing", "{}").await;
-    assert_eq!((found.status, found.body.as_str()), (404, "Not Found\n"));
+    assert_eq!(
+        (found.status, found.body.as_str()),
+        (404, r#"{"code":5,"message":"Not Found","error":"Not Found"}"#)
+    );
     for method in ["GET", "PUT", "DELETE"] {
         let found = send(&server, method, "/v3/kv/range", "", "").await;
-        assert_eq!((found.status, found.body.as_str()), (405, "Method Not Allowed\n"));
+        let expected = r#"{"code":12,"message":"Method Not Allowed","error":"Method Not Allowed"}"#;
+        assert_eq!((found.status, found.body.as_str()), (501, expected));
     }
     assert_eq!(post(&server, "/v3alpha/kv/range", "{}").await.body, "404 page not found\n");
 
@@ -95,7 +101,7 @@ async fn large_requests_are_bounded() {
     let text = "grpc: received message larger than max (786439 vs. 525312)";
     assert_eq!(
         (answer.status, answer.body),
-        (429, format!(r#"{{"error":"{text}","message":"{text}","code":8}}"#))
+        (429, format!(r#"{{"code":8,"message":"{text}","error":"{text}"}}"#))
     );
     let answer = post(&server, "/v3/kv/put", &format!("{{\"key\":\"{}\"}}", "A".repeat(4 << 20))).await;
     assert!(answer.status == 429 && answer.body.contains("a JSON value is larger than"), "{}", answer.body);

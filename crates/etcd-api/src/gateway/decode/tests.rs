@@ -25,18 +25,17 @@ fn range(json: &str) -> RangeRequest {
 }
 
 #[test]
-fn fields_have_two_names_and_the_camel_one_wins() {
+fn fields_have_two_names() {
     let expected =
         RangeRequest { key: "foo".into(), range_end: "fop".into(), limit: 7, ..Default::default() };
     for json in [
         r#"{"key":"Zm9v","range_end":"Zm9w","limit":7}"#,
         r#"{"key":"Zm9v","rangeEnd":"Zm9w","limit":"7"}"#,
-        r#" { "limit" : " 7 ", "unknown": {"a":[1]}, "range_end": "YQ==", "rangeEnd":"Zm9w","key":"YQ==", "key":"Zm9v" } "#,
-        r#"{"key":[102,111,111],"range_end":"Zm\n9w","limit":"7","sort_order":null,"serializable":null}"#,
+        r#" { "limit" : 0.7e1, "unknown": {"a":[1]}, "rangeEnd":"Zm9w", "key":"Zm9v" } "#,
+        r#"{"key":"Zm9v","range_end":"Zm\n9w","limit":"7","sort_order":null,"serializable":null}"#,
     ] {
         assert_eq!(range(json), expected, "{json}");
     }
-    assert_eq!(range("null"), RangeRequest::default());
     assert_eq!(range("{}"), RangeRequest::default());
 }
 
@@ -45,7 +44,13 @@ fn numbers_enums_and_bytes_come_in_several_forms() {
     assert_eq!(range(r#"{"sort_order":"DESCEND","sort_target":3}"#).sort_order, 2);
     assert_eq!(range(r#"{"sort_target":77}"#).sort_target, 77);
     assert_eq!(range(r#"{"revision":"-9223372036854775808"}"#).revision, i64::MIN);
-    assert_eq!(range(r#"{"limit":"null","revision":-0}"#), RangeRequest::default());
+    assert_eq!(range(r#"{"limit":0e99,"revision":-0.0,"sort_order":"WRONG"}"#), RangeRequest::default());
+    for (number, expected) in
+        [("30.0", 30), ("1E+2", 100), ("-3000e-2", -30), ("9.223372036854775807e18", i64::MAX)]
+    {
+        assert_eq!(range(&format!(r#"{{"limit":{number}}}"#)).limit, expected);
+        assert_eq!(range(&format!(r#"{{"limit":"{number}"}}"#)).limit, expected);
+    }
     for json in [r#"{"key":"-_8="}"#, r#"{"key":"+/8="}"#, r#"{"key":"-_8"}"#, r#"{"key":"+\/\u0038="}"#] {
         assert_eq!(range(json).key.as_ref(), [0xfb, 0xff], "{json}");
     }
@@ -56,7 +61,7 @@ fn transactions_nest() {
     let json = r#"{
         "compare":[{"result":"EQUAL","target":"MOD","key":"Zm9v","mod_revision":"0"}],
         "success":[{"requestPut":{"key":"YQ==","value":"PA==","prev_kv":true}},
-                   {"request_txn":{"failure":[{"request_range":{"key":"Yg=="}},null]}}],
+                   {"request_txn":{"failure":[{"request_range":{"key":"Yg=="}},{}]}}],
         "failure":[]}"#;
     let found: TxnRequest = read("/etcdserverpb.KV/Txn", json).expect("a transaction");
     assert_eq!(found.compare[0].target_union, Some(TargetUnion::ModRevision(0)));
@@ -69,55 +74,29 @@ fn transactions_nest() {
 
 #[test]
 fn watches_are_unions_with_lists() {
-    let json = r#"{"create_request":{"key":"Zm9v","filters":["NOPUT",1],"watch_id":"3"}}"#;
+    let json = r#"{"create_request":{"key":"Zm9v","filters":["NOPUT","x",1],"watch_id":"3"}}"#;
     let found: WatchRequest = read("/etcdserverpb.Watch/Watch", json).expect("a watch");
     let expected =
         WatchCreateRequest { key: "foo".into(), filters: vec![0, 1], watch_id: 3, ..Default::default() };
     assert_eq!(found.request_union, Some(watch_request::RequestUnion::CreateRequest(expected)));
 }
 
-/// Observed on etcd 3.4.
+/// Observed on etcd 3.7.1. `gateway::recorded` in `tests/it` has many more.
 #[test]
 fn errors_have_the_texts_of_etcd() {
     for (json, expected) in [
-        ("[]", "json: cannot unmarshal array into Go value of type map[string]json.RawMessage"),
-        ("\"a\"", "json: cannot unmarshal string into Go value of type map[string]json.RawMessage"),
-        ("{\"key\":1}", "json: cannot unmarshal number into Go value of type []uint8"),
-        ("{\"key\":{}}", "json: cannot unmarshal object into Go value of type []uint8"),
-        ("{\"key\":[\"Zg==\"]}", "json: cannot unmarshal string into Go value of type uint8"),
-        ("{\"key\":[300]}", "json: cannot unmarshal number 300 into Go value of type uint8"),
-        ("{\"limit\":1.5}", "json: cannot unmarshal number 1.5 into Go value of type int64"),
-        ("{\"limit\":\"1e2\"}", "json: cannot unmarshal number 1e2 into Go value of type int64"),
+        ("null", "syntax error (line 1:1): unexpected token null"),
+        (r#"{"key":"YQ==","key":"Zm9v"}"#, r#"(line 1:15): duplicate field "key""#),
+        (r#"{"key":[300]}"#, "(line 1:8): invalid value for bytes field key: ["),
+        (r#"{"key":"Zm9v","limit":1.5}"#, "(line 1:23): invalid value for int64 field limit: 1.5"),
         (
-            "{\"limit\":9223372036854775808}",
-            "json: cannot unmarshal number 9223372036854775808 into Go value of type int64",
+            "\n\n {\"key\":\"Zm9v\",\n \"x\":\"é\",\"limit\":true}",
+            "(line 2:18): invalid value for int64 field limit: true",
         ),
-        ("{\"limit\":\"x\"}", "invalid character 'x' looking for beginning of value"),
-        ("{\"limit\":\"\"}", "unexpected end of JSON input"),
-        ("{\"limit\":\"007\"}", "invalid character '0' after top-level value"),
-        ("{\"limit\":[]}", "json: cannot unmarshal array into Go value of type int64"),
-        ("{\"serializable\":\"true\"}", "json: cannot unmarshal string into Go value of type bool"),
-        (
-            "{\"sort_order\":\"WRONG\"}",
-            "unknown value \"WRONG\" for enum etcdserverpb.RangeRequest_SortOrder",
-        ),
-        (
-            "{\"sort_order\":1.5}",
-            "json: cannot unmarshal number 1.5 into Go value of type etcdserverpb.RangeRequest_SortOrder",
-        ),
-        ("{\"key\":\"Zm9v==\"}", "illegal base64 data at input byte 4"),
-        ("{\"key\":\"Z\"}", "illegal base64 data at input byte 0"),
-        ("{\"key\":\"Zm9vZm8*\"}", "illegal base64 data at input byte 7"),
-        ("{\"key\":\"Zg=a\"}", "illegal base64 data at input byte 2"),
-        ("{\"key\":\"Zm9vZg=\"}", "illegal base64 data at input byte 7"),
-        ("{\"key\":\"Zm9vZm8=x\"}", "illegal base64 data at input byte 8"),
     ] {
         let found = read::<RangeRequest>("/etcdserverpb.KV/Range", json);
-        assert_eq!(found, Err(Mistake(expected.to_owned())), "{json}");
+        assert_eq!(found, Err(Mistake(format!("proto: {expected}"))), "{json}");
     }
-    let found = read::<TxnRequest>("/etcdserverpb.KV/Txn", "{\"success\":{}}");
-    let expected = "json: cannot unmarshal object into Go value of type []json.RawMessage";
-    assert_eq!(found, Err(Mistake(expected.to_owned())));
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn enums_have_names_and_texts_are_escaped() {
     let answer = AuthUserListResponse { header: None, users };
     assert_eq!(
         write("/etcdserverpb.Auth/UserList", &answer),
-        "{\"users\":[\"\\u003cu\\u003e\\u0026\\u2028\\\"\\\\/\\u0008\\u000c\\n\\u0001\u{e9}\"]}"
+        "{\"users\":[\"<u>&\u{2028}\\\"\\\\/\\b\\f\\n\\u0001\u{e9}\"]}"
     );
     let answer = StatusResponse { db_size: 5, errors: vec![String::new()], ..Default::default() };
     assert_eq!(write("/etcdserverpb.Maintenance/Status", &answer), r#"{"dbSize":"5","errors":[""]}"#);

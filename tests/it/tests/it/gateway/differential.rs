@@ -1,7 +1,8 @@
 //! Sends the same JSON requests to this server and to a real etcd 3.4. Status codes and bodies must be equal,
-//! except for ids.
+//! except for ids and the changes of later versions. `recorded` has the responses of etcd 3.7.1.
 
 use etcd_it::{Server, foreign, is_go_3_4};
+use serde_json::Value;
 
 use super::Curl;
 use crate::lone::Lone;
@@ -31,72 +32,8 @@ const REQUESTS: &[(&str, &str)] = &[
     ("/v3/kv/range", r#"{"key":"Zm9v","sort_order":1}"#),
     ("/v3/kv/range", r#"{"key":"Zm9v","unknown":{"a":[1,{"b":null}]}}"#),
     ("/v3/kv/range", r#"{"key":"Zm9v","Key":"YQ=="}"#),
-    ("/v3/kv/range", r#"{"key":"YQ==","key":"Zm9v"}"#),
-    ("/v3/kv/range", r#"{"KEY":"Zm9v"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","rangeEnd":"Zm9w","range_end":"Zm9x"}"#),
-    ("/v3/kv/range", r#"{"key":[102,111,111]}"#),
-    ("/v3/kv/range", r#"{"key":[1,null]}"#),
-    ("/v3/kv/range", r#"{"key":"\u005am9v"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm\n9v"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":" 1"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":"null"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":-0}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":null,"serializable":null,"sort_order":null}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v"}trailing"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v"}{"key":"AA=="}"#),
-    ("/v3/kv/range", ""),
-    ("/v3/kv/range", "  "),
-    ("/v3/kv/range", "null"),
-    ("/v3/kv/range", "{}"),
-    ("/v3/kv/range", r#"{"key":""}"#),
-    ("/v3/kv/range", r#"{"key":null}"#),
     ("/v3/kv/range", "{"),
-    ("/v3/kv/range", r#"{"key":"Zm9v""#),
-    ("/v3/kv/range", r#"{"key":"Zm9v",}"#),
-    ("/v3/kv/range", r#"{"key" "Zm9v"}"#),
-    ("/v3/kv/range", "{key:1}"),
-    ("/v3/kv/range", "x"),
-    ("/v3/kv/range", "'"),
-    ("/v3/kv/range", "[]"),
-    ("/v3/kv/range", "\"a\""),
-    ("/v3/kv/range", "1"),
-    ("/v3/kv/range", "true"),
-    ("/v3/kv/range", r#"{"a":[1 2]}"#),
-    ("/v3/kv/range", r#"{"key":"\x"}"#),
-    ("/v3/kv/range", r#"{"key":"\u12"}"#),
-    ("/v3/kv/range", r#"{"key":nul}"#),
-    ("/v3/kv/range", "{\"key\":\"Zm9v\t\"}"),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":01}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":1.}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":.5}"#),
-    ("/v3/kv/range", r#"{"key":1}"#),
-    ("/v3/kv/range", r#"{"key":true}"#),
-    ("/v3/kv/range", r#"{"key":{}}"#),
-    ("/v3/kv/range", r#"{"key":["Zm9v"]}"#),
-    ("/v3/kv/range", r#"{"key":[300]}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v=="}"#),
-    ("/v3/kv/range", r#"{"key":"<&>"}"#),
-    ("/v3/kv/range", r#"{"key":"Zg=a"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9vZg="}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9vZm8=x"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9vZm8*"}"#),
     ("/v3/kv/range", r#"{"key":"Zm9v","limit":1.5}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":1e2}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":"1e2"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":9223372036854775808}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":"x"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":""}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":" "}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":"0x10"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":"007"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":true}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":{}}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","limit":[]}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","serializable":"true"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","serializable":1}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","sort_order":"WRONG"}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","sort_order":1.5}"#),
-    ("/v3/kv/range", r#"{"key":"Zm9v","sort_order":[]}"#),
     (
         "/v3/kv/txn",
         r#"{"compare":[{"result":"EQUAL","target":"MOD","key":"Zm9v","mod_revision":"3"}],
@@ -113,7 +50,6 @@ const REQUESTS: &[(&str, &str)] = &[
     ("/v3/kv/txn", r#"{"success":{}}"#),
     ("/v3/kv/txn", r#"{"success":[1]}"#),
     ("/v3/kv/txn", r#"{"success":[{"request_range":1}]}"#),
-    ("/v3/kv/txn", r#"{"success":[{"request_range":{"key":"eA==","limit":"q"}}]}"#),
     ("/v3/kv/txn", r#"{"compare":"x"}"#),
     ("/v3/kv/txn", r#"{"compare":[{"key":"Zm9v","version":"0","target":"VERSION"}]}"#),
     ("/v3/kv/txn", r#"{"success":[{"request_put":{"key":"YQ=="}},{"request_put":{"key":"YQ=="}}]}"#),
@@ -124,12 +60,6 @@ const REQUESTS: &[(&str, &str)] = &[
     ("/v3/kv/compaction", r#"{"revision":"3"}"#),
     ("/v3/kv/compaction", r#"{"revision":"99"}"#),
     ("/v3/kv/range", r#"{"key":"Zm9v","revision":"2"}"#),
-    ("/v3/watch", "x"),
-    ("/v3/watch", r#"{"create_request":{"key":"YQ==","filters":["NOPUT","x"]}}"#),
-    ("/v3/watch", r#"{"create_request":{"key":"YQ==","filters":"NOPUT"}}"#),
-    ("/v3/lease/keepalive", "{"),
-    ("/v3/nothing", "{}"),
-    ("/v3/kv/range/", "{}"),
     ("/v3alpha/kv/range", "{}"),
 ];
 
@@ -140,10 +70,6 @@ fn responses_are_equal_to_a_real_etcd() {
     }
     let Some(both) = Both::start() else { return };
     both.assert_alike(REQUESTS);
-    for method in ["GET", "PUT", "DELETE"] {
-        let [found, expected] = both.each(|curl| curl.run(&["-X", method], "/v3/kv/range", ""));
-        assert_eq!(found, expected, "{method}");
-    }
 }
 
 /// This server and a real etcd 3.4, both used with curl.
@@ -174,10 +100,7 @@ impl Both {
     pub(crate) fn assert_alike(&self, requests: &[(&str, &str)]) {
         let mut different = Vec::new();
         for (path, body) in requests {
-            let [found, expected] = self.each(|curl| {
-                let (status, answer) = curl.post(path, body);
-                (status, without_ids(&answer))
-            });
+            let [found, expected] = self.each(|curl| comparable(curl.post(path, body)));
             if found != expected {
                 different.push(format!("{path} {body}\n  ours   {found:?}\n  theirs {expected:?}"));
             }
@@ -186,8 +109,19 @@ impl Both {
     }
 }
 
+/// Removes from a response what differs between this server and etcd 3.4: ids, the order of fields, the status 412,
+/// and the texts for values that do not match their field.
+pub(crate) fn comparable((status, body): (u16, String)) -> (u16, Value) {
+    let mut body = serde_json::from_str(&without_ids(&body)).unwrap_or(Value::String(body));
+    if body["message"].as_str().is_some_and(|text| text.starts_with("proto: ") || text.starts_with("json: "))
+    {
+        body = body["code"].take();
+    }
+    (if status == 412 { 400 } else { status }, body)
+}
+
 /// Removes values that are different in two clusters.
-fn without_ids(body: &str) -> String {
+pub(super) fn without_ids(body: &str) -> String {
     let mut text = body.to_owned();
     for name in ["cluster_id", "member_id", "raft_term"] {
         let from = format!("\"{name}\":\"");

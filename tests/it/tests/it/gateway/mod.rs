@@ -2,6 +2,7 @@
 
 mod differential;
 mod listeners;
+mod recorded;
 mod streams;
 mod websocket;
 
@@ -9,7 +10,7 @@ use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-pub(crate) use differential::Both;
+pub(crate) use differential::{Both, comparable};
 use etcd_it::{Running, foreign};
 
 /// Runs `curl` with one member.

@@ -3,7 +3,7 @@
 use etcd_it::{Running, is_go_3_4, runtime};
 
 use super::wait_for_keys;
-use crate::gateway::{Both, Curl};
+use crate::gateway::{Both, Curl, comparable};
 use crate::lone::Lone;
 
 /// Path and body. The requests are sent in this order, and see the effects of earlier ones.
@@ -62,11 +62,11 @@ fn responses_are_equal_to_a_real_etcd() {
     let wait = |curl: &Curl, timeout: &str| {
         let timeout = format!("Grpc-Timeout: {timeout}");
         let arguments = ["-H", &timeout, "--data-binary", r#"{"name":"bXk=","lease":"8"}"#];
-        curl.run(&arguments, "/v3/lock/lock", "")
+        comparable(curl.run(&arguments, "/v3/lock/lock", ""))
     };
     // If a write takes longer than the timeout, the write fails with another text. Then the test tries a
     // longer timeout.
-    let mut found = (0, String::new());
+    let mut found = (0, serde_json::Value::Null);
     for timeout in ["300m", "5S", "20S"] {
         let [ours, theirs] = both.each(|curl| wait(curl, timeout));
         if ours == theirs && ours.0 == 504 {
