@@ -57,8 +57,8 @@ pub use start_error::StartError;
 pub use tls::TlsError;
 pub use traces::TracesError;
 
-/// The version of etcd whose API and peer protocol this server implements.
-pub const API_VERSION: &str = "3.7.0";
+/// The version of etcd whose API this server implements. Clients get this version; peers get that of the cluster.
+pub const API_VERSION: &str = "3.7.1";
 
 /// The oldest version of etcd that can be in a cluster with this server. Older members refuse its messages.
 pub const MIN_CLUSTER_VERSION: &str = "3.5.0";

@@ -25,7 +25,7 @@ use crate::peers::node::{Mismatch, PeerNode, ReceiveTimes};
 use crate::replica::ServerReplica;
 use crate::start_error::StartError;
 use crate::tls::MemberTls;
-use crate::{API_VERSION, MIN_CLUSTER_VERSION};
+use crate::{MIN_CLUSTER_VERSION, versions};
 
 /// Settings of the connections between members.
 #[derive(Debug)]
@@ -108,7 +108,7 @@ impl Peers {
         let identity = Identity {
             member: known.member_id,
             cluster: known.cluster_id(),
-            server_version: API_VERSION.to_owned(),
+            server_version: versions::LOCAL.to_string(),
             min_cluster_version: MIN_CLUSTER_VERSION.to_owned(),
             peer_urls: settings.advertise_urls.clone(),
         };

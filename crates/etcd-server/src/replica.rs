@@ -412,7 +412,7 @@ impl Replica for ServerReplica {
             applied_index: raft.applied,
             // The size that counts for the quota. The size of the file would be too high for a small database.
             db_size: i64::try_from(size.counted()).unwrap_or(i64::MAX),
-            db_in_use: i64::try_from(size.in_use).unwrap_or(i64::MAX),
+            db_in_use: i64::try_from(size.counted_in_use()).unwrap_or(i64::MAX),
             quota: self.0.options.quota.reported(),
             downgrade_target: self.0.downgrade.get().target().map(|version| version.to_string()),
             errors: Vec::new(),

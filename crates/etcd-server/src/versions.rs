@@ -18,8 +18,8 @@ use tracing::debug;
 
 use crate::disk::Identity;
 
-/// The version of etcd whose API and peer protocol this server implements.
-const LOCAL: Version = Version::new(3, 7, 0);
+/// The version of etcd whose peer protocol this server implements. It is the newest cluster version.
+pub(crate) const LOCAL: Version = Version::new(3, 7, 0);
 
 /// The timeout for the response of a member.
 const TIMEOUT: Duration = Duration::from_secs(1);

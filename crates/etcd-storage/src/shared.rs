@@ -227,7 +227,8 @@ impl Shared {
     pub(crate) fn size(&self) -> Size {
         let total = self.total_bytes.load(Ordering::Relaxed);
         let in_use = self.used_bytes.load(Ordering::Relaxed).min(total);
-        Size { total, in_use, in_etcd: self.etcd_peak.load(Ordering::Relaxed) }
+        let used_in_etcd = self.etcd_used_bytes.load(Ordering::Relaxed);
+        Size { total, in_use, in_etcd: self.etcd_peak.load(Ordering::Relaxed), used_in_etcd }
     }
 
     /// Returns the size that [counts](counted) for a quota, with all rows, committed or not.

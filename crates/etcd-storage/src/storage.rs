@@ -36,6 +36,8 @@ pub struct Size {
     pub in_use: u64,
     /// Approximate size of the pages with rows in a file of Go's etcd, including pages that are free now.
     pub in_etcd: u64,
+    /// The part of `in_etcd` that is not free.
+    pub used_in_etcd: u64,
 }
 
 impl Size {
@@ -43,6 +45,15 @@ impl Size {
     /// than this file. An empty database counts 20 KiB.
     pub const fn counted(self) -> u64 {
         counted(self.total, self.in_use, self.in_etcd)
+    }
+
+    /// Returns the part of [`counted`](Self::counted) that is in use. The rest was freed by deletes, and a
+    /// defragmentation returns it. As in etcd, the empty database and the unused ends of pages are in use.
+    pub fn counted_in_use(self) -> u64 {
+        let (all, empty) = (self.counted(), counted(0, 0, 0));
+        let used = (u128::from(all - empty) * u128::from(self.used_in_etcd)).checked_div(self.in_etcd.into());
+        let used = used.and_then(|used| u64::try_from(used).ok()).unwrap_or(u64::MAX);
+        empty.saturating_add(used.max(self.in_use)).min(all)
     }
 }
 

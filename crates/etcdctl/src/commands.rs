@@ -42,7 +42,7 @@ use crate::cli::{Cli, Command};
 use crate::context::Context;
 
 /// The version of etcdctl that the commands and outputs correspond to.
-const VERSION: &str = "3.7.0";
+const VERSION: &str = "3.7.1";
 
 /// Runs a command.
 pub(crate) async fn run(cli: Cli) -> Result<(), Failure> {

@@ -64,7 +64,8 @@ impl Context {
         let user = self.user()?;
         let _known: Format = self.global.write_out.parse()?;
         let settings = Settings { endpoints, user, tls: self.tls()?, ..self.limits() };
-        if self.global.max_recv_bytes > 0 && settings.max_request_bytes > settings.max_response_bytes {
+        // As in Go, the default of the send limit is not compared.
+        if self.global.max_recv_bytes > 0 && self.global.max_request_bytes > self.global.max_recv_bytes {
             return Err(Failure::new(
                 Code::BadConnection,
                 format!(

@@ -15,7 +15,7 @@ use crate::lock_timeout::LockTimeout;
 use crate::output::FORMATS;
 
 /// The version of etcdutl that these commands correspond to.
-const VERSION: &str = "3.7.0";
+const VERSION: &str = "3.7.1";
 
 /// Works on etcd's files while no server uses them.
 #[derive(Debug, Parser)]

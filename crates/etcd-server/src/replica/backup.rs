@@ -11,12 +11,13 @@ use etcd_storage::Snapshot;
 pub(crate) struct Backup {
     snapshot: Snapshot,
     planned: BoltFile,
+    storage_version: Option<String>,
 }
 
 impl Backup {
-    pub(crate) fn plan(snapshot: Snapshot) -> Result<Self, CopyError> {
+    pub(crate) fn plan(snapshot: Snapshot, storage_version: Option<String>) -> Result<Self, CopyError> {
         let planned = BoltFile::plan(etcd_snapshot::backup(snapshot.clone(), snapshot.mark())?)?;
-        Ok(Self { snapshot, planned })
+        Ok(Self { snapshot, planned, storage_version })
     }
 }
 
@@ -25,9 +26,10 @@ impl SnapshotSource for Backup {
         self.planned.bytes()
     }
 
-    /// Returns no version: older versions of etcd do not start from a backup that contains a storage version.
+    /// Returns the storage version of the cluster. The file does not contain it, because older versions of etcd would
+    /// not start from it then.
     fn version(&self) -> String {
-        String::new()
+        self.storage_version.clone().unwrap_or_default()
     }
 
     fn write_to(&self, out: &mut dyn io::Write) -> io::Result<()> {

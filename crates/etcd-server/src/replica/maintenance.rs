@@ -16,9 +16,9 @@ use etcd_storage::{Bucket, DefragmentError, Defragmented, Size, Storage};
 use tracing::{info, warn};
 
 use crate::causes::with_causes;
-use crate::replica::ServerReplica;
 use crate::replica::backup::Backup;
 use crate::replica::errors::unexpected;
+use crate::replica::{ServerReplica, storage_version};
 use crate::space::quota::Quota;
 
 /// The interval at which a defragmentation checks whether the previous one has ended.
@@ -136,9 +136,10 @@ impl Maintenance for ServerReplica {
 
     async fn snapshot(&self) -> Result<Box<dyn SnapshotSource>, Error> {
         let storage = self.0.storage.clone();
+        let version = storage_version(self.0.cluster.get().version());
         let pin = move || -> Result<Box<dyn SnapshotSource>, Error> {
             let snapshot = storage.snapshot().map_err(internal)?;
-            Ok(Box::new(Backup::plan(snapshot).map_err(internal)?))
+            Ok(Box::new(Backup::plan(snapshot, version).map_err(internal)?))
         };
         tokio::task::spawn_blocking(pin).await.map_err(|_| Error::Stopped)?
     }

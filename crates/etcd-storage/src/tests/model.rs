@@ -257,6 +257,9 @@ fn the_size_follows_the_content() {
     assert!(storage.counted_size() >= full.counted() && full.counted() >= full.total - 300_000, "{full:?}");
     assert!(full.in_use >= empty.in_use + 1_000_000, "{full:?}");
     assert!(full.total >= full.in_use, "{full:?}");
+    for size in [empty, full] {
+        assert_eq!(size.counted_in_use(), size.counted(), "nothing was deleted: {size:?}");
+    }
     let mut batch = Batch::new(2);
     for key in 0..1000u32 {
         batch.delete(Bucket::KEY, key.to_be_bytes().to_vec());
@@ -264,4 +267,5 @@ fn the_size_follows_the_content() {
     storage.write(batch).unwrap();
     storage.commit().unwrap();
     assert!(storage.size().in_use < 100_000, "{:?}", storage.size());
+    assert!((20_480..100_000).contains(&storage.size().counted_in_use()), "{:?}", storage.size());
 }

@@ -21,8 +21,15 @@ pub enum CallError {
 
 impl From<Status> for CallError {
     fn from(status: Status) -> Self {
-        Self::Refused(Box::new(status))
+        Self::Refused(Box::new(too_large(&status).unwrap_or(status)))
     }
+}
+
+/// Converts tonic's error for a response above the limit to that of grpc-go.
+fn too_large(status: &Status) -> Option<Status> {
+    let sizes = status.message().strip_prefix("Error, decoded message length too large: found ")?;
+    let (found, limit) = sizes.strip_suffix(" bytes")?.split_once(" bytes, the limit is: ")?;
+    Some(Status::resource_exhausted(format!("grpc: received message larger than max ({found} vs. {limit})")))
 }
 
 impl CallError {

@@ -2,8 +2,8 @@
 
 use std::net::TcpListener;
 
-use etcd_it::Ctl;
-use etcd_testkit::reserve_ports;
+use etcd_it::{Ctl, DEADLINE, is_go_3_4};
+use etcd_testkit::{reserve_ports, wait_until};
 
 use crate::lone::Lone;
 use crate::tls::material;
@@ -83,7 +83,7 @@ fn our_etcdctl_speaks_tls() {
 
 #[test]
 fn commands_that_came_after_3_4() {
-    if etcd_it::is_go_3_4() {
+    if is_go_3_4() {
         eprintln!("NOT TESTED: it does not know these calls");
         return;
     }
@@ -136,4 +136,42 @@ fn old_scripts_can_check_and_restore_backups() {
     let _server = restored.start();
     let read = Ctl::ours(&[restored.spec.client_url()]).json(&["get", "k"]);
     assert!(read["count"] == 1 && read["header"]["revision"] == 102, "{read}");
+}
+
+/// Observed with etcd and etcdctl 3.7.1.
+#[test]
+fn versions_sizes_and_limits_are_those_of_etcd_3_7() {
+    if is_go_3_4() {
+        return;
+    }
+    let lone = Lone::new();
+    let _server = lone.start();
+    let ctl = Ctl::ours(&[lone.spec.client_url()]);
+    let status = wait_until("the cluster version", DEADLINE, || {
+        let status = ctl.json(&["endpoint", "status"])[0]["Status"].take();
+        if status["storageVersion"] == "3.7.0" { Ok(status) } else { Err(status.to_string()) }
+    });
+    let status = status.unwrap();
+    assert_eq!(status["version"], "3.7.1");
+    let size = |name: &str| status[name].as_u64().unwrap();
+    assert!((size("dbSize") * 4 / 5..=size("dbSize")).contains(&size("dbSizeInUse")), "{status}");
+    let mut peer = ureq::get(format!("{}/version", lone.spec.peer_url())).call().unwrap();
+    let told = peer.body_mut().read_to_string().unwrap();
+    assert!(told.starts_with(r#"{"etcdserver":"3.7.0","#), "peers get the cluster version: {told}");
+
+    let file = lone.scratch.text("backup.db");
+    assert_eq!(
+        ctl.ok(&["snapshot", "save", &file]),
+        format!("Snapshot saved at {file}\nServer version 3.7.0\n")
+    );
+    let saved = ctl.json(&["snapshot", "status", &file]);
+    assert_eq!(saved["version"].as_str().unwrap_or_default(), "", "etcd 3.5 starts from the file");
+
+    assert_eq!(ctl.ok(&["--max-recv-bytes=100", "put", "k", &"v".repeat(200)]), "OK\n");
+    let large = ctl.run(&["--max-recv-bytes=100", "get", "k"]);
+    let text = "Error: rpc error: code = ResourceExhausted desc = grpc: received message larger than max (";
+    assert!(large.stderr.starts_with(text) && large.stderr.ends_with(" vs. 100)\n"), "{large:?}");
+    assert_eq!(large.code, Some(1));
+    let both = ctl.run(&["--max-recv-bytes=100", "--max-request-bytes=101", "get", "k"]);
+    assert!(both.code == Some(2) && both.stderr.contains("must be greater than send limit"), "{both:?}");
 }
