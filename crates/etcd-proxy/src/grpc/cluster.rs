@@ -114,7 +114,12 @@ impl Cluster {
                 Arc::clone,
             )
         };
-        let new = endpoints.iter().map(member).collect();
+        let new: Arc<[Arc<Member>]> = endpoints.iter().map(member).collect();
+        let is_known = |member| members.iter().any(|known| Arc::ptr_eq(known, member));
+        if new.len() != members.len() || !new.iter().all(is_known) {
+            let addresses: Vec<_> = new.iter().map(|member| member.address.to_string()).collect();
+            info!(endpoints = addresses.join(","), "set etcd endpoints");
+        }
         *members = new;
     }
 

@@ -40,6 +40,16 @@ fn proxies_are_in_the_member_list() {
     assert!(list.contains(&cluster.client_urls()[0]), "without an address, the members are listed: {list}");
 }
 
+/// Source: etcd 3.7.1 `tests/e2e/etcd_grpcproxy_test.go` waits for the address of a new member in the log.
+#[test]
+fn new_endpoints_are_logged() {
+    let cluster = start(cluster(2));
+    let urls = cluster.client_urls();
+    let flags = [format!("--endpoints={}", urls[0]), "--endpoints-auto-sync-interval=100ms".to_owned()];
+    let mut proxy = Proxy::start("grpc-proxy", &flags, "started gRPC proxy");
+    proxy.server.wait_for_output(urls[1].trim_start_matches("http://"));
+}
+
 #[test]
 fn both_sides_can_use_tls() {
     let (lone, issued) = secure_member();
