@@ -28,6 +28,8 @@ pub(crate) enum Migrated {
     Done,
     /// The database already had this version.
     UpToDate,
+    /// The version was set, although this program does not know it or the previous one.
+    Forced,
     /// The database belongs to this server. Its format does not depend on etcd's version.
     NotVersioned,
 }
@@ -84,7 +86,7 @@ pub(crate) fn migrate(
         }
         content
     })?;
-    Ok(Migrated::Done)
+    Ok(if current.max(target) > LAST { Migrated::Forced } else { Migrated::Done })
 }
 
 /// Replaces the database by a new file of the same type. `change` returns the new rows.

@@ -189,6 +189,25 @@ fn a_member_is_converted_and_converted_back() {
     assert_eq!(hashes, [HASH; 3], "the new member and the two old ones");
 }
 
+/// Source: the restore command in Kubernetes' documentation, and etcd 3.7.1 `tests/e2e/utl_migrate_test.go`.
+#[test]
+fn command_lines_and_texts_of_scripts_work() {
+    let directory = tempfile::tempdir().unwrap();
+    let data_dir = directory.path().join("data");
+    ok(&["--data-dir", text(&data_dir), "snapshot", "restore", BACKUP]);
+    ok(&["--to", "go", "--target-version=3.7", "convert", "--data-dir", text(&data_dir)]);
+    for (version, expected) in [
+        ("3.7", "updated storage version to 3.7\n"),
+        ("3.7", "storage version up-to-date\t{\"storage-version\": \"3.7\"}\n"),
+        ("3.8", "forcefully set storage version\t{\"storage-version\": \"3.8\"}\n"),
+        ("3.a", "Error: failed to parse target version: strconv.ParseInt: parsing \"a\": invalid syntax\n"),
+    ] {
+        let (_, _, stderr) =
+            run(&["migrate", "--force", "--target-version", version, "--data-dir", text(&data_dir)]);
+        assert_eq!(stderr, expected);
+    }
+}
+
 /// Kills the program after its first change in the data directory, and after later ones.
 #[test]
 fn a_killed_restore_leaves_a_complete_member_or_none() {

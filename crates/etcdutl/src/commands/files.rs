@@ -78,11 +78,13 @@ impl Migrate {
     pub(super) fn run(self, lock_timeout: LockTimeout) -> Result<(), Failure> {
         let data_dir = required(self.data_dir, "data-dir")?;
         let target = parse_version(&required(self.target_version, "target-version")?)?;
+        // Scripts wait for these texts, which are log lines in Go's etcdutl.
+        let report =
+            |text| screen::warn(format_args!("{text}\t{{\"storage-version\": \"{}\"}}", target.short()));
         match rewrite::migrate(&data_dir, target, self.force, lock_timeout).map_err(failed)? {
             Migrated::Done => screen::warn(format_args!("updated storage version to {}", target.short())),
-            Migrated::UpToDate => {
-                screen::warn(format_args!("storage version up-to-date: {}", target.short()))
-            }
+            Migrated::Forced => report("forcefully set storage version"),
+            Migrated::UpToDate => report("storage version up-to-date"),
             Migrated::NotVersioned => screen::warn(
                 "nothing to do: the data directory belongs to this server, and its format does not depend on \
                  etcd's version. To convert it for Go's etcd, use `etcdutl convert --to=go`",
@@ -100,7 +102,8 @@ pub(super) fn parse_version(text: &str) -> Result<ClusterVersion, Failure> {
             "wrong target version format, expected \"X.Y\", got {quoted}"
         )));
     }
-    let parsed = text.parse::<ClusterVersion>();
+    let numbers = text.split('.').try_for_each(|part| go::parse_int(part, 10).map(drop));
+    let parsed = numbers.and_then(|()| text.parse::<ClusterVersion>().map_err(|error| error.to_string()));
     let version = parsed
         .map_err(|error| Failure::arguments(format_args!("failed to parse target version: {error}")))?;
     if version < rewrite::FIRST {
