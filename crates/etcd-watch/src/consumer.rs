@@ -1,6 +1,6 @@
 //! The hub's state of a stream.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use crate::outbox::Outbox;
@@ -16,6 +16,8 @@ pub(crate) struct Consumer {
     /// consumer cancels them.
     pub(crate) compacted: HashSet<i64>,
     next_id: i64,
+    /// Start revision and slot of the watchers that were created for a future revision.
+    pub(crate) future_starts: BTreeSet<(i64, usize)>,
     /// Number of its watchers that are not synced.
     pub(crate) lagging: usize,
     /// Watchers that wait for space in the queue, the longest waiting first. Some may have been removed.
@@ -33,6 +35,7 @@ impl Consumer {
             ids: HashMap::new(),
             compacted: HashSet::new(),
             next_id: 0,
+            future_starts: BTreeSet::new(),
             lagging: 0,
             parked: VecDeque::new(),
             is_resumed: false,

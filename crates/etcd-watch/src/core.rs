@@ -2,6 +2,7 @@
 
 mod lagging;
 mod postponed;
+mod progress;
 
 use std::borrow::Cow;
 use std::collections::{HashSet, VecDeque};
@@ -17,7 +18,7 @@ use crate::event::{self, Event};
 use crate::index::Index;
 use crate::outbox::{Outbox, Pushed};
 use crate::ready::{Key, Ready};
-use crate::response::{ALL_WATCHERS, Events, Response};
+use crate::response::{Events, Response};
 use crate::watch::{Spec, Watch, WatchError};
 
 pub(crate) use self::lagging::Reader;
@@ -30,6 +31,11 @@ pub(crate) const REMOVED_AT_ONCE: usize = 1000;
 pub(crate) struct Core {
     /// All commits up to this revision were given to the synced watchers.
     pub(crate) revision: i64,
+    /// The highest revision that a watcher has got from the store. The store shows a commit before it reports it to the hub,
+    /// so this can be above `revision` for a moment.
+    newest: i64,
+    /// Streams that want a progress notification as soon as `revision` has reached `newest`. Some may have been removed.
+    commit_waits: Vec<usize>,
     watchers: Slab<Watcher>,
     streams: Slab<Consumer>,
     index: Index,
@@ -61,6 +67,8 @@ struct Watcher {
     serial: u64,
     spec: Arc<Spec>,
     stream: usize,
+    /// The start revision of the request.
+    start: i64,
     /// The first revision that the watcher has not received yet, or the first one that it wants.
     next: i64,
     state: State,
@@ -119,16 +127,21 @@ impl Core {
             // Without watchers, commits were not reported to the hub.
             self.revision = current;
         }
-        let is_past = watch.start_revision > 0 && watch.start_revision <= current;
-        let next = if is_past { watch.start_revision } else { watch.start_revision.max(current + 1) };
+        self.newest = self.newest.max(current);
+        let start = watch.start_revision;
+        let is_past = start > 0 && start <= current;
+        let next = if is_past { start } else { start.max(current + 1) };
         self.serial += 1;
         let spec = Arc::new(Spec::new(id, range, watch));
         let state = if is_past { State::Ready } else { State::Synced };
         let entry = self.watchers.vacant_entry();
         let slot = entry.key();
         self.index.insert(&spec.range, slot);
-        entry.insert(Watcher { serial: self.serial, spec, stream, next, state });
+        entry.insert(Watcher { serial: self.serial, spec, stream, start, next, state });
         consumer.ids.insert(id, slot);
+        if start > current {
+            consumer.future_starts.insert((start, slot));
+        }
         self.wakers.extend(consumer.outbox.push_answer(Response::Created { id, revision: current }));
         if is_past {
             self.lagging += 1;
@@ -181,32 +194,6 @@ impl Core {
         self.wakers.extend(self.streams[stream].outbox.push_answer(response));
     }
 
-    /// Queues the progress of a watcher if it is synced.
-    pub(crate) fn progress(&mut self, stream: usize, id: i64) {
-        let consumer = &self.streams[stream];
-        let Some(slot) = consumer.ids.get(&id) else { return };
-        if self.watchers[*slot].state == State::Synced && !self.is_postponed(*slot) {
-            self.answer(stream, Response::Progress { id, revision: self.revision });
-        }
-    }
-
-    /// Queues the progress of a stream as soon as all its watchers are synced.
-    pub(crate) fn progress_all(&mut self, stream: usize) {
-        let consumer = &mut self.streams[stream];
-        if consumer.ids.is_empty() {
-            return;
-        }
-        if consumer.lagging > 0 {
-            consumer.wants_progress = true;
-        } else if self.has_postponed(stream) {
-            if !std::mem::replace(&mut self.streams[stream].wants_progress, true) {
-                self.progress_waits.push_back(stream);
-            }
-        } else {
-            self.answer(stream, Response::Progress { id: ALL_WATCHERS, revision: self.revision });
-        }
-    }
-
     /// Gives a commit to the synced watchers. If that is too much work, they read it from the store later.
     pub(crate) fn commit(&mut self, revision: i64, events: &[mvccpb::Event]) {
         self.revision = revision;
@@ -228,6 +215,7 @@ impl Core {
         }
         matched.clear();
         self.matched = matched;
+        self.answer_commit_waits();
     }
 
     /// Finds the watchers that want each event. Returns `Break` if there are too many to visit.
@@ -273,6 +261,7 @@ impl Core {
                 self.streams[watcher.stream].lagging += 1;
             }
         }
+        self.answer_commit_waits();
     }
 
     /// Returns whether the hub's thread has something to do.
@@ -313,7 +302,9 @@ impl Core {
     fn remove(&mut self, slot: usize) {
         let watcher = self.watchers.remove(slot);
         self.index.remove(&watcher.spec.range, slot);
-        self.streams[watcher.stream].ids.remove(&watcher.spec.id);
+        let consumer = &mut self.streams[watcher.stream];
+        consumer.ids.remove(&watcher.spec.id);
+        consumer.future_starts.remove(&(watcher.start, slot));
         if watcher.state != State::Synced {
             self.mark_synced(watcher.stream);
         }

@@ -9,7 +9,7 @@
 //! - A watcher gets every change in its range from its first revision on: once, in order, and all changes
 //!   of a revision together.
 //! - [`Response::Progress`] for a revision comes after all changes up to it, because both use the same
-//!   queue.
+//!   queue. Its revision is never below the start of a watcher, or below a revision that the watcher has got.
 //! - The size of a stream's queue is limited. If it is full, its watchers skip commits, and read them from
 //!   the store later. A slow consumer delays no other watcher.
 //! - An event is encoded once, however many watchers get it.

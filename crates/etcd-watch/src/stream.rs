@@ -90,14 +90,14 @@ impl Stream {
         }
     }
 
-    /// Queues the progress of a watcher, unless it is catching up.
+    /// Queues the progress of a watcher, unless it is catching up, or the store is below its start revision.
     pub fn request_progress(&self, id: i64) {
         reach(Place::BeforeProgressIfSync);
         self.hub.locked(|core| core.progress(self.number, id));
     }
 
     /// Queues the progress of all watchers as soon as none of them is catching up. Does nothing if there are
-    /// no watchers.
+    /// no watchers, or if the store is below the start revision of one of them.
     pub fn request_progress_all(&self) {
         reach(Place::BeforeProgressIfSync);
         self.hub.locked(|core| core.progress_all(self.number));

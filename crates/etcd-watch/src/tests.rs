@@ -2,6 +2,7 @@ mod hub;
 mod index;
 mod limits;
 mod model;
+mod progress;
 
 use std::collections::VecDeque;
 use std::task::{Context, Waker};

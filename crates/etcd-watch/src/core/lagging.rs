@@ -78,6 +78,7 @@ impl Core {
     /// Gives a watcher the events that were read for it, which are all before revision `next`.
     pub(crate) fn caught_up(&mut self, key: Key, next: i64, selected: &Selected) {
         let (revision, newest) = (next - 1, self.revision);
+        self.newest = self.newest.max(revision);
         let Some(watcher) = self.get_mut(key) else { return };
         if !selected.events.is_empty() {
             let stream = watcher.stream;

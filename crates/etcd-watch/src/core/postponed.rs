@@ -8,7 +8,6 @@ use std::vec::IntoIter;
 use etcd_proto::mvccpb;
 
 use super::{Core, State};
-use crate::consumer::Consumer;
 use crate::event;
 use crate::ready::Key;
 use crate::watch::Range;
@@ -84,13 +83,7 @@ impl Core {
     pub(crate) fn answer_progress_waits(&mut self) {
         for _ in 0..self.progress_waits.len().min(ANSWERED_AT_ONCE) {
             let Some(stream) = self.progress_waits.pop_front() else { return };
-            let wants_progress = |consumer: &mut Consumer| {
-                // If some watchers are catching up, progress is sent when the last one is synced.
-                consumer.lagging == 0 && std::mem::take(&mut consumer.wants_progress)
-            };
-            if self.streams.get_mut(stream).is_some_and(wants_progress) {
-                self.progress_all(stream);
-            }
+            self.retry_progress(stream);
         }
     }
 

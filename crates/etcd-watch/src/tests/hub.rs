@@ -251,7 +251,8 @@ fn watchers_catch_up_after_the_database_is_replaced() {
     fixture.commit(&[("a", Some("1"))]);
     stream.watch(key("a")).unwrap();
     stream.watch(from(4, key("a"))).unwrap();
-    stream.watch(from(9, key("a"))).unwrap();
+    let future = fixture.hub.stream();
+    future.watch(from(9, key("a"))).unwrap();
     fixture.commit(&[("a", Some("2"))]);
     take(&stream);
 
@@ -270,6 +271,7 @@ fn watchers_catch_up_after_the_database_is_replaced() {
     fixture.catch_up();
     fixture.commit(&[("a", Some("6"))]);
     assert_eq!(shown(&stream), "0@6 a=3 a=4 a=5 | 1@6 a=3 a=4 a=5 | -1 seen 6 | 0@7 a=6 | 1@7 a=6");
+    assert_eq!(shown(&future), "0 created at 2");
 }
 
 #[test]

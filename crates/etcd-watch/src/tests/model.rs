@@ -150,6 +150,8 @@ impl Model {
                         let expected = &self.watchers[&(number, watcher)];
                         let missing = self.changes(expected, revision);
                         assert!(missing.is_empty(), "progress {revision} before {missing:?}");
+                        let least = expected.watch.start_revision.max(expected.next - 1);
+                        assert!(revision >= least, "progress {revision} for a watcher at {least}");
                         self.seen(number, watcher, revision);
                     }
                 }
