@@ -4,10 +4,10 @@
 //! slowly, the task waits, and then subscribes again at the first revision that the client has not got. So no event is lost,
 //! and no other client waits.
 
+mod progress;
 mod watcher;
 
 use std::collections::HashMap;
-use std::sync::Arc;
 use std::time::Instant;
 
 use bytes::Bytes;
@@ -16,8 +16,7 @@ use etcd_proto::etcdserverpb::{ResponseHeader, WatchCreateRequest, WatchRequest,
 use futures_util::stream::unfold;
 use http::{HeaderMap, Response};
 use hyper::body::Incoming;
-use parking_lot::Mutex;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tonic::Status;
 use tracing::warn;
@@ -28,7 +27,8 @@ use super::feeds::Target;
 use super::frame::{Messages, decode, encode, reply_stream};
 use super::namespace::Enter as _;
 use super::service::Proxy;
-use watcher::{Progress, Watcher, refused, subscribe};
+use progress::Progress;
+use watcher::{Watcher, refused, subscribe};
 
 /// The number of responses that wait for a client.
 const MAX_WAITING: usize = 16;
@@ -48,8 +48,7 @@ impl Proxy {
             output: output.clone(),
             watchers: HashMap::new(),
             last_id: 0,
-            progress: Arc::default(),
-            asked: watch::Sender::new(()),
+            progress: Progress::new(output.clone()),
         };
         let stopping = self.stopping.clone();
         tokio::spawn(async move {
@@ -72,9 +71,7 @@ struct Session {
     output: Output,
     watchers: HashMap<i64, Task>,
     last_id: i64,
-    progress: Arc<Mutex<Progress>>,
-    /// Notifies the watchers that the client has asked for the progress.
-    asked: watch::Sender<()>,
+    progress: Progress,
 }
 
 /// The task of one watcher. It ends when this is dropped.
@@ -99,10 +96,7 @@ impl Session {
                 Ok(Some(RequestUnion::CreateRequest(create))) => self.create(create).await,
                 Ok(Some(RequestUnion::CancelRequest(cancel))) => self.cancel(cancel.watch_id).await,
                 Ok(Some(RequestUnion::ProgressRequest(_))) => {
-                    let watchers = self.watchers.iter().filter(|(_, task)| !task.0.is_finished());
-                    let missing = watchers.map(|(id, _)| *id).collect();
-                    *self.progress.lock() = Progress { missing, revision: i64::MAX };
-                    self.asked.send_replace(());
+                    self.progress.request();
                     Ok(())
                 }
                 Ok(None) => {
@@ -138,7 +132,13 @@ impl Session {
             Err(response) => return self.send(&WatchResponse { watch_id: NO_ID, ..response }).await,
         };
         let id = if asked == 0 { self.next_id() } else { asked };
-        let header = Some(subscription.header);
+        let mut header = subscription.header;
+        if create.start_revision == 0 {
+            // The client resumes from this revision. A shared feed may be behind it.
+            header.revision = subscription.start - 1;
+        }
+        let asked = self.progress.add(id, create.start_revision, subscription.start);
+        let header = Some(header);
         self.send(&WatchResponse { header, watch_id: id, created: true, ..WatchResponse::default() }).await?;
         let watcher = Watcher {
             id,
@@ -148,8 +148,8 @@ impl Session {
             feeds,
             headers: self.headers.clone(),
             output: self.output.clone(),
-            progress: Arc::clone(&self.progress),
-            asked: self.asked.subscribe(),
+            progress: self.progress.clone(),
+            asked,
             checked: Instant::now(),
         };
         self.watchers.insert(id, Task(tokio::spawn(watcher.run(subscription))));
@@ -162,7 +162,10 @@ impl Session {
         // The response must be the last one of this watcher.
         drop((&mut task.0).await);
         let header = Some(ResponseHeader::default());
-        self.send(&WatchResponse { header, watch_id: id, canceled: true, ..WatchResponse::default() }).await
+        self.send(&WatchResponse { header, watch_id: id, canceled: true, ..WatchResponse::default() })
+            .await?;
+        self.progress.remove(id).await;
+        Ok(())
     }
 
     /// Returns an id that no watcher has.

@@ -1,7 +1,5 @@
 //! One watcher.
 
-use std::collections::HashSet;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -11,12 +9,12 @@ use etcd_proto::mvccpb::Event;
 use etcd_proto::mvccpb::event::EventType;
 use etcd_proto::prost::Message as _;
 use http::HeaderMap;
-use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tonic::{Code, Status};
 use tracing::debug;
 
+use super::progress::Progress;
 use super::{NO_ID, Output};
 use crate::grpc::call::has_credentials;
 use crate::grpc::feeds::{Feeds, Refusal, Subscription, Target};
@@ -38,27 +36,6 @@ const FRAGMENT: usize = 2 << 20;
 
 const INVALID_TOKEN: &str = "etcdserver: invalid auth token";
 
-/// The progress that the client has asked for. It gets one response, when all watchers have reported theirs.
-#[derive(Default)]
-pub(super) struct Progress {
-    /// The watchers that have not reported.
-    pub(super) missing: HashSet<i64>,
-    /// The lowest revision so far.
-    pub(super) revision: i64,
-}
-
-impl Progress {
-    /// Records that the client has all events of a watcher up to `revision`. Returns the revision for the response, if this
-    /// was the last watcher.
-    fn report(&mut self, id: i64, revision: i64) -> Option<i64> {
-        if !self.missing.remove(&id) {
-            return None;
-        }
-        self.revision = self.revision.min(revision);
-        self.missing.is_empty().then_some(self.revision)
-    }
-}
-
 /// One watcher.
 pub(super) struct Watcher {
     pub(super) id: i64,
@@ -69,7 +46,7 @@ pub(super) struct Watcher {
     pub(super) feeds: Feeds,
     pub(super) headers: HeaderMap,
     pub(super) output: Output,
-    pub(super) progress: Arc<Mutex<Progress>>,
+    pub(super) progress: Progress,
     pub(super) asked: watch::Receiver<()>,
     /// The time of the last check of the permission.
     pub(super) checked: Instant,
@@ -113,6 +90,10 @@ impl Watcher {
                     return;
                 }
             }
+            self.progress.sent(self.id, self.next - 1);
+            if response.watch_id == NO_ID {
+                self.progress.report(self.id, response.header.unwrap_or_default()).await;
+            }
             subscription.join_older(self.next);
         }
     }
@@ -122,6 +103,7 @@ impl Watcher {
         let response = WatchResponse { watch_id: self.id, created: false, ..response };
         // If the client has gone, there is no receiver.
         drop(self.output.send(Ok(encode(&response))).await);
+        self.progress.remove(self.id).await;
     }
 
     /// Checks from time to time that the client may still read the keys.
@@ -143,20 +125,20 @@ impl Watcher {
         let revision = |event: &Event| event.kv.as_ref().map_or(0, |kv| kv.mod_revision);
         let events = response.events.iter().filter(|event| revision(event) >= self.next);
         let events: Vec<_> = events.filter(|event| !self.leaves_out(event)).cloned().collect();
-        let (sent, is_wanted) = match response.events.last() {
-            Some(last) => (revision(last), !events.is_empty()),
+        let (sent, wanted) = match response.events.last() {
+            Some(last) => (revision(last), events.last().map(revision)),
             // The member reports that it has sent all events up to this revision.
-            None => (response.header.map_or(0, |header| header.revision), self.options.progress_notify),
+            None => {
+                let sent = response.header.map_or(0, |header| header.revision);
+                // The client would resume from there. A shared feed or another member can be behind this watcher.
+                let is_reached = sent >= self.options.start_revision.max(self.next - 1);
+                let is_wanted = self.options.progress_notify && response.watch_id != NO_ID;
+                (sent, (is_wanted && is_reached).then_some(sent))
+            }
         };
         self.next = self.next.max(sent + 1);
-        if response.watch_id == NO_ID {
-            let Some(revision) = self.progress.lock().report(self.id, sent) else { return Vec::new() };
-            let header = response.header.map(|header| ResponseHeader { revision, ..header });
-            return vec![encode(&WatchResponse { header, watch_id: NO_ID, ..WatchResponse::default() })];
-        }
-        if !is_wanted {
-            return Vec::new();
-        }
+        let Some(wanted) = wanted else { return Vec::new() };
+        self.progress.sending(self.id, wanted);
         let whole = WatchResponse { header: response.header, watch_id: self.id, ..WatchResponse::default() };
         let parts = if self.options.fragment { split(events) } else { vec![events] };
         let count = parts.len();

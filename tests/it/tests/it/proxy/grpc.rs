@@ -8,7 +8,7 @@ use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, runtime, start};
 use super::Proxy;
 use crate::load::connect;
 
-pub(super) fn proxy(cluster: &TestCluster, more: &[&str]) -> Proxy {
+pub(crate) fn proxy(cluster: &TestCluster, more: &[&str]) -> Proxy {
     let endpoints = format!("--endpoints={}", cluster.client_urls().join(","));
     let flags = more.iter().map(ToString::to_string).chain([endpoints]);
     Proxy::start("grpc-proxy", &flags.collect::<Vec<_>>(), "started gRPC proxy")

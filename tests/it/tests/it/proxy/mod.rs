@@ -1,7 +1,7 @@
 //! The subcommands that forward clients to a cluster.
 
 mod gateway;
-mod grpc;
+pub(crate) mod grpc;
 mod leasing;
 mod setup;
 
@@ -11,7 +11,7 @@ use etcd_it::{DEADLINE, Scratch, Server, server};
 use etcd_testkit::{Metrics, ReservedPort, reserve_ports, wait_until};
 
 /// A running proxy on a reserved port.
-struct Proxy {
+pub(crate) struct Proxy {
     server: Server,
     port: ReservedPort,
     _scratch: Scratch,
@@ -36,7 +36,7 @@ impl Proxy {
         Self { server, port, _scratch: scratch }
     }
 
-    fn url(&self) -> String {
+    pub(crate) fn url(&self) -> String {
         format!("http://127.0.0.1:{}", self.port.get())
     }
 

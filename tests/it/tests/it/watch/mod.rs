@@ -4,5 +4,6 @@ mod crate_client;
 mod ctl;
 mod faults;
 mod many;
+mod progress;
 mod rules;
 mod stream;
