@@ -5,6 +5,8 @@
 //! effect at any time after its call, or never. [`check`] searches for an order of the operations that a
 //! [`Model`] accepts.
 //!
+//! [`check_watch`] compares the messages of a watch with the changes of the store, by the guarantees of etcd.
+//!
 //! There is no clock, no random number and no I/O. The order in which the methods of a recorder are called is
 //! the order in time. So call `call` before the operation begins, and `complete` after it has ended.
 //!
@@ -41,12 +43,14 @@ mod check;
 mod history;
 #[cfg(test)]
 mod tests;
+mod watch;
 
 use std::fmt::Debug;
 use std::hash::Hash;
 
 pub use check::{Verdict, check};
 pub use history::{Id, Operation, Recorder};
+pub use watch::{Guarantee, Message, Violation, check_watch};
 
 /// A sequential object: it describes the effect of operations that do not overlap.
 pub trait Model {

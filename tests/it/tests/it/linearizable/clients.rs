@@ -17,7 +17,7 @@ use etcd_proto::etcdserverpb::{
     Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, ResponseHeader, ResponseOp, TxnRequest,
     WatchCreateRequest, WatchRequest,
 };
-use etcd_proto::mvccpb::KeyValue;
+use etcd_proto::mvccpb::{Event, KeyValue};
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
 use tokio::runtime::Runtime;
@@ -25,7 +25,7 @@ use tokio::task::JoinHandle;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 
-use super::model::{History, KEYS, Key, Log, Op, Output, Pair};
+use super::model::{Change, History, KEYS, Key, Log, Op, Output, Pair};
 use crate::load::wait_for_more;
 
 const CLIENTS: usize = 6;
@@ -100,14 +100,20 @@ pub(super) async fn log(url: &str, from: i64, revision: i64) -> Log {
     while log.last_key_value().map_or(from - 1, |(last, _)| *last) < revision {
         let response = tokio::time::timeout(DEADLINE, responses.message()).await.expect("events in time");
         for event in response.unwrap().expect("the stream stays open").events {
-            let changed = event.kv.expect("an event has a pair");
-            let name = std::str::from_utf8(&changed.key).unwrap();
-            let key = name.strip_prefix("key").unwrap().parse().unwrap();
-            let value = if event.r#type == 0 { value(&changed.value) } else { 0 };
-            log.entry(changed.mod_revision).or_default().push((key, value));
+            let (revision, change) = change(&event);
+            log.entry(revision).or_default().push(change);
         }
     }
     log
+}
+
+/// Returns the revision and the change of an event.
+pub(super) fn change(event: &Event) -> (i64, Change) {
+    let changed = event.kv.as_ref().expect("an event has a pair");
+    let name = std::str::from_utf8(&changed.key).unwrap();
+    let key = name.strip_prefix("key").unwrap().parse().unwrap();
+    let value = if event.r#type == 0 { value(&changed.value) } else { 0 };
+    (changed.mod_revision, (key, value))
 }
 
 async fn work(mut members: Vec<KvClient<Channel>>, mut random: StdRng, shared: Arc<Shared>) {
@@ -221,7 +227,7 @@ fn put(key: Key, value: u32) -> PutRequest {
     PutRequest { key: name(key), value: value.to_string().into(), prev_kv: true, ..PutRequest::default() }
 }
 
-fn name(key: Key) -> bytes::Bytes {
+pub(super) fn name(key: Key) -> bytes::Bytes {
     format!("key{key}").into()
 }
 

@@ -1,6 +1,6 @@
 //! A cluster under load, whose responses are judged at the end.
 
-use etcd_it::{Scratch, TestCluster, runtime, seeded, start};
+use etcd_it::{Scratch, TestCluster, is_go_3_4, runtime, seeded, start};
 use etcd_linearize::{Verdict, check};
 use etcd_testkit::ClusterBuilder;
 use rand::Rng as _;
@@ -9,15 +9,17 @@ use tokio::runtime::Runtime;
 
 use super::clients::{self, Clients};
 use super::model::{Log, Store};
+use super::watchers::Watchers;
 
 /// Maximum number of steps of the search for each operation. Usually it needs about ten.
 const BUDGET: usize = 200;
 
-/// Three members and clients that write and read without a pause. [`Load::judge`] checks their responses.
+/// Three members and clients that write, read and watch without a pause. [`Load::judge`] checks their responses.
 pub(super) struct Load {
     pub(super) cluster: TestCluster,
     pub(super) runtime: Runtime,
     pub(super) clients: Clients,
+    pub(super) watchers: Watchers,
     pub(super) random: StdRng,
     /// The revision at which the clients have begun.
     first: i64,
@@ -28,7 +30,11 @@ impl Load {
     /// Starts a cluster and its clients. Members notice the loss of their leader soon, so there are many
     /// elections.
     pub(super) fn start(builder: ClusterBuilder) -> Self {
-        Self::start_on(start(builder.argument("--election-timeout=1000")), runtime())
+        let mut builder = builder.argument("--election-timeout=1000");
+        if !is_go_3_4() {
+            builder = builder.argument("--watch-progress-notify-interval=100ms");
+        }
+        Self::start_on(start(builder), runtime())
     }
 
     /// Starts the clients of a cluster that runs.
@@ -36,7 +42,13 @@ impl Load {
         let mut random = seeded();
         let (first, _) = cluster.equal_hashes(&runtime);
         let clients = Clients::start(&runtime, &cluster.client_urls(), &mut random);
-        Self { cluster, runtime, clients, random, first, log: Log::new() }
+        let watchers = Watchers::start(&runtime, &cluster.client_urls(), first, &mut random);
+        Self { cluster, runtime, clients, watchers, random, first, log: Log::new() }
+    }
+
+    /// Replaces the clients that watch by clients of these endpoints.
+    pub(super) fn watch_through(&mut self, urls: &[String]) {
+        self.watchers = Watchers::start(&self.runtime, urls, self.first, &mut self.random);
     }
 
     /// Reads the writes up to `revision` from a member. Must be called before they are compacted.
@@ -46,8 +58,8 @@ impl Load {
         self.log.extend(self.runtime.block_on(clients::log(&url, from, revision)));
     }
 
-    /// Stops the clients. Checks that all members have the same data, that no acknowledged write is lost, and
-    /// that the responses are linearizable.
+    /// Stops the clients. Checks that all members have the same data, that no acknowledged write is lost, that
+    /// the responses are linearizable, and that the watches have kept their guarantees.
     pub(super) fn judge(mut self) {
         let history = std::mem::take(&mut self.clients).stop(&self.runtime);
         let operations = history.operations();
@@ -65,5 +77,6 @@ impl Load {
             std::fs::write(scratch.join("history"), history.to_string()).unwrap();
             panic!("{verdict:?}; the history is in {}", scratch.join("history").display());
         }
+        self.watchers.judge(&self.runtime, &store.log, revision);
     }
 }

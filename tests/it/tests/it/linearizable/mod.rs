@@ -1,5 +1,5 @@
 //! The responses to clients must be linearizable while members fail. All revisions and pairs in the responses
-//! are checked.
+//! are checked. Watches must keep the guarantees of etcd meanwhile.
 //!
 //! `ETCD_IT_SEED=n` repeats the choice of requests and faults, but not the scheduling of processes.
 
@@ -8,10 +8,12 @@ mod failpoints;
 mod load;
 mod model;
 mod partitions;
+mod watchers;
 
-use etcd_it::cluster;
+use etcd_it::{cluster, is_go_3_4};
 use rand::Rng as _;
 
+use crate::proxy::grpc::proxy;
 use load::Load;
 
 const FAULTS: usize = 6;
@@ -25,6 +27,26 @@ fn responses_are_linearizable_while_members_are_killed_and_paused() {
         stop_for_a_while(&mut load, number);
     }
     load.clients.wait_for_answers(60);
+    load.judge();
+}
+
+/// Watchers of the same keys share a watch on a member, and the proxy resumes it on another member.
+#[test]
+fn watches_through_the_proxy_keep_their_guarantees() {
+    if is_go_3_4() {
+        return;
+    }
+    let mut load = Load::start(cluster(3));
+    let proxy = proxy(&load.cluster, &[]);
+    load.watch_through(&[proxy.url()]);
+    for member in 0..3 {
+        load.watchers.wait_for_progress(10);
+        load.cluster.stop(member).unwrap();
+        load.clients.wait_for_answers(30);
+        load.cluster.start(member).unwrap();
+        load.cluster.wait_for_health(member).unwrap();
+    }
+    load.watchers.wait_for_progress(10);
     load.judge();
 }
 

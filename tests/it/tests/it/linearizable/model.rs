@@ -54,8 +54,11 @@ pub(super) struct State {
     pairs: [Option<Pair>; KEYS],
 }
 
-/// The writes of each revision: a value for a put, 0 for a delete.
-pub(super) type Log = BTreeMap<i64, Vec<(Key, u32)>>;
+/// A write of one key: a value for a put, 0 for a delete.
+pub(super) type Change = (Key, u32);
+
+/// The writes of each revision.
+pub(super) type Log = BTreeMap<i64, Vec<Change>>;
 
 /// The model of the store, with the log of a real store.
 ///

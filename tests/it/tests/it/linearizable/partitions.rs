@@ -27,3 +27,17 @@ fn responses_are_linearizable_while_connections_are_cut() {
     load.clients.wait_for_answers(60);
     load.judge();
 }
+
+/// A member that is cut off still serves watches, and stays below the revisions at which clients resume.
+#[test]
+fn watches_keep_their_guarantees_on_a_member_that_lags() {
+    let mut load = Load::start(cluster(3).with_network());
+    load.clients.wait_for_answers(30);
+    let follower = (load.cluster.wait_for_leader().unwrap() + 1) % 3;
+    load.cluster.isolate(follower).unwrap();
+    load.clients.wait_for_answers(5);
+    load.watchers.wait_for_moves_to_lagging_members(5);
+    load.cluster.heal();
+    load.clients.wait_for_answers(60);
+    load.judge();
+}
