@@ -27,8 +27,6 @@ pub struct Stats {
     pub deletes: u64,
     /// Transactions with more than one change.
     pub txns: u64,
-    /// Committed events.
-    pub events: u64,
     /// The size of the keys and values that were put.
     pub put_bytes: u64,
     /// Rows removed by compaction.
@@ -67,7 +65,6 @@ pub(crate) struct Counters {
     pub(crate) puts: AtomicU64,
     pub(crate) deletes: AtomicU64,
     pub(crate) txns: AtomicU64,
-    pub(crate) events: AtomicU64,
     pub(crate) put_bytes: AtomicU64,
     pub(crate) compacted: AtomicU64,
     pub(crate) compacted_at: AtomicU64,
@@ -89,7 +86,6 @@ impl Counters {
             puts: get(&self.puts),
             deletes: get(&self.deletes),
             txns: get(&self.txns),
-            events: get(&self.events),
             put_bytes: get(&self.put_bytes),
             compacted: get(&self.compacted),
             compacted_at: get(&self.compacted_at),

@@ -367,6 +367,5 @@ fn count(inner: &Inner, events: &[Event]) {
     stats::add(&counters.puts, puts);
     stats::add(&counters.put_bytes, bytes);
     stats::add(&counters.deletes, events.len() - puts);
-    stats::add(&counters.events, events.len());
     stats::add(&counters.txns, usize::from(events.len() > 1));
 }

@@ -144,7 +144,15 @@ impl Engine {
         );
         prepared.start(wal, machine, Arc::new(PeerOutbox::new(transport.clone())))?;
 
-        metrics::register(registry, raft.clone(), store, storage.clone(), users.clone(), slow_apply);
+        metrics::register(
+            registry,
+            raft.clone(),
+            store,
+            storage.clone(),
+            users.clone(),
+            slow_apply,
+            Arc::clone(&waiters),
+        );
         register_leases(registry, replica.clone());
         metrics::register_watch(registry, hub.clone());
         replica.0.hash_times.register(registry);

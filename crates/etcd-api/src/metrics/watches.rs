@@ -1,11 +1,13 @@
-//! `etcd_debugging_server_watch_send_loop_*`: the durations of creating watch responses.
+//! `etcd_debugging_server_watch_send_loop_*`: the durations of creating watch responses. Also the number of their events.
 
 use std::fmt;
 use std::time::Duration;
 
 use etcd_metrics::Histogram;
 use prometheus_client::collector::Collector;
-use prometheus_client::encoding::DescriptorEncoder;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::counter::Counter;
 
 /// The durations of the work for watch streams.
 ///
@@ -17,6 +19,7 @@ pub(crate) struct WatchTimes {
     per_event: Histogram,
     control: Histogram,
     progress: Histogram,
+    sent: Counter,
 }
 
 impl WatchTimes {
@@ -30,6 +33,11 @@ impl WatchTimes {
             }
             Err(_) => self.events.observe(took),
         }
+    }
+
+    /// Counts events that a stream has taken for its client.
+    pub(crate) fn count_sent(&self, events: usize) {
+        self.sent.inc_by(events as u64);
     }
 
     /// Records a request for progress notifications.
@@ -50,6 +58,7 @@ impl Collector for WatchTimes {
             let name = format!("etcd_debugging_server_watch_send_loop_{name}_duration{per_event}_seconds");
             times.write(&mut encoder, &name, help)?;
         }
-        Ok(())
+        let (name, help) = ("etcd_debugging_mvcc_events", "Events sent to watchers");
+        self.sent.encode(encoder.encode_descriptor(name, help, None, MetricType::Counter)?)
     }
 }

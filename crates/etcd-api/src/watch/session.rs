@@ -156,6 +156,7 @@ impl Session {
                 Ok(()) => {
                     reach(Place::BeforeSendWatchResponse);
                     self.note(batch);
+                    self.call.metrics.watches().count_sent(batch.iter().map(count_events).sum());
                     Ok(())
                 }
                 Err(end) => Err(self.reason.lock().take().unwrap_or_else(|| end_status(end))),
@@ -224,6 +225,10 @@ impl Session {
             }
         }
     }
+}
+
+fn count_events(response: &Response) -> usize {
+    if let Response::Events(some) = response { some.events.len() } else { 0 }
 }
 
 fn watch(create: WatchCreateRequest) -> Watch {

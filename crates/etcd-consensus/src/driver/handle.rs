@@ -242,11 +242,6 @@ impl Raft {
         &self.inner.shared.metrics
     }
 
-    /// Returns the number of proposals that wait for the `raft` thread.
-    pub fn queued_proposals(&self) -> usize {
-        self.inner.proposals.len()
-    }
-
     /// Stops the member, and blocks until its log is closed. Can be called again. Must not be called from the
     /// state machine.
     pub fn stop(&self) {

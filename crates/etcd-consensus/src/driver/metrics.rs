@@ -9,7 +9,7 @@ use etcd_metrics::Histogram;
 pub struct Metrics {
     /// Changes of the leader (`etcd_server_leader_changes_seen_total`).
     pub leader_changes: Counter,
-    /// Proposals that were dropped (`etcd_server_proposals_failed_total`).
+    /// Proposals that were dropped, including those of other members.
     pub proposals_failed: Counter,
     /// Repeated read index requests (`etcd_server_slow_read_indexes_total`).
     pub slow_read_indexes: Counter,

@@ -17,6 +17,7 @@ use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 
 use crate::machine::slow_apply::SlowApply;
+use crate::replica::waiters::{Applied, Waiters};
 
 /// Registers the metrics of Raft, the store, the database and users.
 pub(crate) fn register(
@@ -26,8 +27,9 @@ pub(crate) fn register(
     storage: Storage,
     users: AuthState,
     slow_apply: Arc<SlowApply>,
+    waiters: Arc<Waiters<Applied>>,
 ) {
-    registry.register_collector(Box::new(EngineMetrics { raft, store, storage, users, slow_apply }));
+    registry.register_collector(Box::new(EngineMetrics { raft, store, storage, users, slow_apply, waiters }));
 }
 
 /// Adds the gauge that is 1 while the state machine installs a snapshot.
@@ -103,6 +105,7 @@ struct EngineMetrics {
     storage: Storage,
     users: AuthState,
     slow_apply: Arc<SlowApply>,
+    waiters: Arc<Waiters<Applied>>,
 }
 
 impl fmt::Debug for EngineMetrics {
@@ -130,7 +133,11 @@ impl EngineMetrics {
                 raft.leader_changes.get(),
             ),
             ("etcd_server_slow_apply", "Entries that took long to apply", self.slow_apply.count()),
-            ("etcd_server_proposals_failed", "Proposals that were dropped", raft.proposals_failed.get()),
+            (
+                "etcd_server_proposals_failed",
+                "Proposals of this member that were refused, timed out or were canceled",
+                self.waiters.failed(),
+            ),
             (
                 "etcd_server_slow_read_indexes",
                 "Read barriers that had to repeat their request to the leader",
@@ -154,7 +161,6 @@ impl EngineMetrics {
             ("etcd_debugging_mvcc_put", "Keys put; an older name", stats.puts),
             ("etcd_debugging_mvcc_delete", "Keys deleted; an older name", stats.deletes),
             ("etcd_debugging_mvcc_txn", "Transactions with more than one change; an older name", stats.txns),
-            ("etcd_debugging_mvcc_events", "Events committed", stats.events),
             ("etcd_debugging_mvcc_db_compaction_keys", "Rows removed by compaction", stats.compacted),
         ];
         for (name, help, value) in counters {
@@ -169,8 +175,8 @@ impl EngineMetrics {
         let gauges = [
             (
                 "etcd_server_proposals_pending",
-                "Proposals in the queue of the raft thread",
-                self.raft.queued_proposals() as u64,
+                "Proposals of this member that wait for their outcome",
+                self.waiters.pending() as u64,
             ),
             (
                 "etcd_disk_wal_write_bytes_total",

@@ -90,7 +90,7 @@ impl ServerReplica {
         if entry.len() > inner.options.max_request_bytes {
             return Err(Error::RequestTooLarge);
         }
-        let mut waiting = inner.waiters.register(id);
+        let mut waiting = inner.waiters.register_counted(id);
         step.event("Send raft proposal");
         let proposed = match has_priority {
             true => inner.raft.propose_with_priority(entry),
@@ -109,7 +109,7 @@ impl ServerReplica {
         let state = &self.authenticator().state;
         let who = state.is_enabled().then(|| Identity::new(etcd_auth::ROOT, state.revision()));
         let entry = Envelope { id, who, request }.encode();
-        let mut waiting = inner.waiters.register(id);
+        let mut waiting = inner.waiters.register_counted(id);
         inner.raft.propose_as_leader(entry, term).map_err(submit_error)?;
         self.outcome(&mut waiting).await?.map_err(apply_error)
     }

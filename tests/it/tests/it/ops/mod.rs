@@ -1,6 +1,7 @@
 //! The tools of operators: signals, logs, HTTP endpoints and configuration.
 
 mod configuration;
+mod counters;
 mod exposition;
 mod gates;
 mod http;
