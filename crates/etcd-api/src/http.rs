@@ -15,7 +15,8 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
-use http::{Method, StatusCode, header};
+use etcd_http::Encoding;
+use http::{HeaderMap, Method, StatusCode, header};
 use serde::Serialize;
 
 use crate::api::Shared;
@@ -58,15 +59,18 @@ async fn version(State(shared): State<Arc<Shared>>, method: Method) -> Response 
     axum::Json(versions).into_response()
 }
 
-async fn show_metrics(State(shared): State<Arc<Shared>>) -> Response {
+async fn show_metrics(State(shared): State<Arc<Shared>>, request: HeaderMap) -> Response {
     if etcd_http::room().await.is_err() {
         return text(StatusCode::TOO_MANY_REQUESTS, "too many unread responses\n");
     }
+    let encoding = Encoding::accepted(&request);
     let building = Arc::clone(&shared);
-    let page = shared.metrics_page.get(move || building.metrics.page(&building.registry)).await;
+    let page = shared.metrics_page.get(encoding, move || building.metrics.page(&building.registry)).await;
     shared.metrics.count_page(page.is_ok());
     match page {
-        Ok(page) => ([(header::CONTENT_TYPE, etcd_metrics::CONTENT_TYPE)], page).into_response(),
+        Ok(page) => {
+            ([(header::CONTENT_TYPE, etcd_metrics::CONTENT_TYPE)], encoding.headers(), page).into_response()
+        }
         Err(error) => {
             text(StatusCode::INTERNAL_SERVER_ERROR, &format!("could not encode the metrics: {error}\n"))
         }

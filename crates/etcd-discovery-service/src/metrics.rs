@@ -1,6 +1,7 @@
 //! The metrics of the service.
 
 use axum::response::{IntoResponse as _, Response};
+use etcd_http::Encoding;
 use http::{StatusCode, header};
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::gauge::Gauge;
@@ -32,9 +33,12 @@ impl Metrics {
 }
 
 /// Returns the metrics in the format of Prometheus.
-pub(crate) fn page(registry: &Registry) -> Response {
+pub(crate) fn page(registry: &Registry, encoding: Encoding) -> Response {
     match etcd_metrics::page(registry) {
-        Ok(page) => ([(header::CONTENT_TYPE, etcd_metrics::CONTENT_TYPE)], page).into_response(),
+        Ok(page) => {
+            let kind = [(header::CONTENT_TYPE, etcd_metrics::CONTENT_TYPE)];
+            (kind, encoding.headers(), encoding.encode(page.into())).into_response()
+        }
         Err(error) => {
             let text = format!("could not encode the metrics: {error}\n");
             (StatusCode::INTERNAL_SERVER_ERROR, text).into_response()

@@ -9,6 +9,7 @@ use axum::extract::{ConnectInfo, Request, State};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{any, get};
+use etcd_http::Encoding;
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use prometheus_client::registry::Registry;
 use tokio::sync::Semaphore;
@@ -177,8 +178,8 @@ async fn health(State(shared): State<Arc<Shared>>) -> Response {
     }
 }
 
-async fn show_metrics(State(shared): State<Arc<Shared>>) -> Response {
-    metrics::page(&shared.registry)
+async fn show_metrics(State(shared): State<Arc<Shared>>, request: HeaderMap) -> Response {
+    metrics::page(&shared.registry, Encoding::accepted(&request))
 }
 
 /// Returns an HTML page with strict security headers.

@@ -33,6 +33,7 @@ mod serve;
 mod service;
 
 mod client;
+mod encoding;
 mod listener;
 mod long_work;
 mod priority;
@@ -57,6 +58,7 @@ mod pings;
 mod protocol;
 
 pub use client::{Client, Remote};
+pub use encoding::Encoding;
 pub use fair_limit::{FairLimit, Full, Share, User, network};
 pub use listener::{Listener, set_tcp_options};
 pub use long_work::long_work;

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use etcd_http::Encoding;
 use tokio::sync::Mutex;
 
 /// The pause between two builds, as a multiple of the last build time. So builds use at most a fifth of one core,
@@ -24,6 +25,8 @@ pub(crate) struct SharedPage {
 /// The last page.
 struct Last {
     page: Result<Bytes, fmt::Error>,
+    /// The page with gzip, after the first request for that.
+    compressed: Option<Bytes>,
     /// The number of requests when the page was begun. It is the response to all of them.
     answers: u64,
     /// The end of the pause.
@@ -32,32 +35,49 @@ struct Last {
 
 impl Default for Last {
     fn default() -> Self {
-        Self { page: Err(fmt::Error), answers: 0, pause_until: Instant::now() }
+        Self { page: Err(fmt::Error), compressed: None, answers: 0, pause_until: Instant::now() }
+    }
+}
+
+impl Last {
+    fn encoded(&mut self, encoding: Encoding) -> Result<Bytes, fmt::Error> {
+        let page = self.page.clone()?;
+        Ok(match encoding {
+            Encoding::Identity => page,
+            Encoding::Gzip => self.compressed.get_or_insert_with(|| encoding.encode(page)).clone(),
+        })
     }
 }
 
 impl SharedPage {
-    /// Returns the page that `build` creates, or one that was begun after this call.
+    /// Returns the page that `build` creates, or one that was begun after this call, in this encoding.
     ///
     /// # Errors
     /// The errors of `build`.
     pub(crate) async fn get(
         &self,
+        encoding: Encoding,
         build: impl FnOnce() -> Result<String, fmt::Error> + Send + 'static,
     ) -> Result<Bytes, fmt::Error> {
         let number = self.requests.fetch_add(1, Ordering::SeqCst) + 1;
         let mut last = Arc::clone(&self.last).lock_owned().await;
-        if last.answers >= number {
-            return last.page.clone();
+        let is_current = last.answers >= number;
+        if !is_current {
+            tokio::time::sleep_until(last.pause_until.into()).await;
+        } else if encoding == Encoding::Identity || last.compressed.is_some() {
+            return last.encoded(encoding);
         }
-        tokio::time::sleep_until(last.pause_until.into()).await;
         let answers = self.requests.load(Ordering::SeqCst);
         // The thread holds the lock, so there is only one even if the clients disconnect.
         let building = tokio::task::spawn_blocking(move || {
             let begun = Instant::now();
-            let page = build().map(Bytes::from);
+            if !is_current {
+                *last =
+                    Last { page: build().map(Bytes::from), compressed: None, answers, pause_until: begun };
+            }
+            let page = last.encoded(encoding);
             let took: Duration = begun.elapsed();
-            *last = Last { page: page.clone(), answers, pause_until: Instant::now() + took * PAUSE };
+            last.pause_until = last.pause_until.max(begun) + took + took * PAUSE;
             page
         });
         building.await.unwrap_or(Err(fmt::Error))
@@ -77,12 +97,24 @@ mod tests {
         let (page, built) = (SharedPage::default(), Arc::new(AtomicUsize::new(0)));
         let get = || {
             let built = Arc::clone(&built);
-            page.get(move || Ok((built.fetch_add(1, Ordering::SeqCst) + 1).to_string()))
+            page.get(Encoding::Identity, move || Ok((built.fetch_add(1, Ordering::SeqCst) + 1).to_string()))
         };
         assert_eq!(get().await.unwrap(), "1");
         assert_eq!(get().await.unwrap(), "2", "a page is never older than its request");
         let pages = join_all((0..100).map(|_| get())).await;
         assert!(pages.into_iter().all(|page| page.is_ok()));
         assert!(built.load(Ordering::SeqCst) <= 4, "one for the first request, and one for all others");
+    }
+
+    #[tokio::test]
+    async fn requests_that_share_a_page_get_their_own_encoding() {
+        let page = SharedPage::default();
+        for text in ["old", "new"] {
+            let encodings = [Encoding::Identity, Encoding::Identity, Encoding::Gzip].repeat(2);
+            let get = |encoding: &Encoding| page.get(*encoding, || Ok(text.to_owned()));
+            for (encoding, found) in encodings.iter().zip(join_all(encodings.iter().map(get)).await) {
+                assert_eq!(found.unwrap(), encoding.encode(text.into()));
+            }
+        }
     }
 }

@@ -80,6 +80,10 @@ fn other_requests_are_rejected() {
     assert!(service.send("GET", "/robots.txt", None).body.contains("Disallow: /"));
     let metrics = service.send("GET", "/metrics", None).body;
     assert!(metrics.contains("etcd_discovery_tokens_created_total 1"), "{metrics}");
+    let compressed = ureq::get(format!("{}/metrics", service.url)).header("accept-encoding", "gzip").call();
+    let (head, mut body) = compressed.unwrap().into_parts();
+    assert_eq!(head.headers["content-encoding"], "gzip");
+    assert!(body.read_to_vec().unwrap().starts_with(b"\x1f\x8b"), "the magic number of gzip");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use etcd_http::{Client, Routes, Service};
+use etcd_http::{Client, Encoding, Routes, Service, long_work};
 use etcd_metrics::{CONTENT_TYPE, page};
 use futures_util::future::{Either, FutureExt as _};
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
@@ -12,6 +12,7 @@ use http_body_util::Full;
 use hyper::body::Incoming;
 use prometheus_client::registry::Registry;
 use serde_json::json;
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tonic::Code;
 use tracing::warn;
@@ -49,18 +50,19 @@ impl Pages {
             response.headers_mut().insert(header::ALLOW, HeaderValue::from_static("GET"));
             return response;
         }
+        let encoding = Encoding::accepted(request.headers());
         match path {
             "/health" => health(self.check_cluster().await),
             "/proxy/health" => health(self.check_proxy().await),
             "/metrics" => match self.proxy.cluster.metrics().await {
-                Ok(page) => respond(StatusCode::OK, CONTENT_TYPE, page),
+                Ok(page) => metrics(page, encoding).await,
                 Err(error) => {
                     warn!(error, "cannot read the metrics of a member");
                     text(StatusCode::INTERNAL_SERVER_ERROR, "Internal server error\n")
                 }
             },
             "/proxy/metrics" => match page(&self.registry) {
-                Ok(page) => respond(StatusCode::OK, CONTENT_TYPE, page),
+                Ok(page) => metrics(page.into(), encoding).await,
                 Err(error) => text(StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")),
             },
             _ => text(StatusCode::NOT_FOUND, "404 page not found\n"),
@@ -109,6 +111,17 @@ fn health(checked: Result<(), String>) -> Response<Body> {
         warn!(reason, "serving /health false");
     }
     text(status, json!({ "health": health, "reason": reason }).to_string())
+}
+
+async fn metrics(page: Bytes, encoding: Encoding) -> Response<Body> {
+    match spawn_blocking(move || long_work(|| encoding.encode(page))).await {
+        Ok(page) => {
+            let mut response = respond(StatusCode::OK, CONTENT_TYPE, page);
+            response.headers_mut().extend(encoding.headers());
+            response
+        }
+        Err(error) => text(StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")),
+    }
 }
 
 fn text(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {

@@ -90,7 +90,8 @@ fn page(metrics: &BTreeMap<String, Metric>) -> String {
         "# Metrics\n\n\
          All metrics that a member serves at `/metrics`, in the format of Prometheus. Names, labels and buckets are those of etcd.\n\
          [`deploy/monitoring/`](../deploy/monitoring) has a dashboard and alerts that use them. Some appear only after the first event\n\
-         that they count. `grpc_server_handling_seconds` needs `--metrics=extensive`.\n\n\
+         that they count. `grpc_server_handling_seconds` needs `--metrics=extensive`. A client that accepts gzip gets the page\n\
+         compressed.\n\n\
          This page is generated from running members.\n\n\
          | metric | type | labels | meaning |\n|---|---|---|---|\n",
     );
