@@ -83,8 +83,9 @@ groups:
         annotations:
           summary: 'A {{ $labels.role }} certificate of {{ $labels.instance }} expires in {{ $value | humanize }} days.'
 
+      # Only complete calls of clients count. A snapshot for a member that lags is no backup.
       - alert: EtcdNoBackup
-        expr: sum by (job) (increase(etcd_disk_backend_snapshot_duration_seconds_count[1d])) == 0
+        expr: sum by (job) (increase(grpc_server_handled_total{job=~".*etcd.*", grpc_method="Snapshot", grpc_code="OK"}[1d])) == 0
         for: 1d
         labels: {severity: warning}
         annotations:

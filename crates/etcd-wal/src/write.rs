@@ -1,7 +1,7 @@
 //! Writes and syncs records, and begins new segments.
 
 use std::io;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use etcd_failpoints::{Place, reach, try_reach};
 use tracing::{info, warn};
@@ -47,8 +47,10 @@ impl Wal {
         }
         if sync && self.dirty && !self.options.no_sync {
             let took = self.with_tail(|file, _| {
+                // A sleep at the failpoint stands for a slow disk, so it is part of the duration.
+                let begun = Instant::now();
                 try_reach(Place::WalBeforeSync)?;
-                file.sync_data()
+                Ok(begun.elapsed() + file.sync_data()?)
             })?;
             reach(Place::WalAfterSync);
             if took > SLOW_SYNC {

@@ -1,15 +1,17 @@
-//! The connections between the members of a cluster, which a test can cut in each direction.
+//! The connections between the members of a cluster, which a test can cut in each direction, and slow down.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
+use tokio::time::{Instant, sleep_until};
 
 /// Maximum size of the head of a request, in bytes.
 const MAX_HEAD: usize = 16 << 10;
@@ -30,6 +32,8 @@ struct Shared {
     ids: Mutex<Vec<u64>>,
     /// Pairs of sender and receiver.
     cuts: watch::Sender<BTreeSet<(usize, usize)>>,
+    /// The time for which data is held back, in each direction.
+    latency: Mutex<Duration>,
 }
 
 /// The ports of one member.
@@ -45,7 +49,11 @@ impl Network {
     /// Opens the advertised ports.
     pub(crate) fn start(routes: &[Route]) -> io::Result<Self> {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let shared = Arc::new(Shared { ids: Mutex::default(), cuts: watch::Sender::default() });
+        let shared = Arc::new(Shared {
+            ids: Mutex::default(),
+            cuts: watch::Sender::default(),
+            latency: Mutex::default(),
+        });
         for (member, route) in routes.iter().enumerate() {
             let listener = runtime.block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, route.advertised)))?;
             runtime.spawn(serve(listener, route.listened, member, Arc::clone(&shared)));
@@ -57,6 +65,10 @@ impl Network {
     pub(crate) fn cut(&self, ids: Vec<u64>, cuts: BTreeSet<(usize, usize)>) {
         *self.shared.ids.lock().unwrap_or_else(PoisonError::into_inner) = ids;
         self.shared.cuts.send_replace(cuts);
+    }
+
+    pub(crate) fn set_latency(&self, latency: Duration) {
+        *self.shared.latency.lock().unwrap_or_else(PoisonError::into_inner) = latency;
     }
 }
 
@@ -125,6 +137,12 @@ impl Link {
         loop {
             // The sender lives as long as `shared`.
             let _ = cuts.wait_for(|cuts| !self.is_cut(cuts)).await;
+            let latency = *self.shared.latency.lock().unwrap_or_else(PoisonError::into_inner);
+            if !latency.is_zero() {
+                sleep_until(Instant::now() + latency).await;
+                // With small reads, the latency would also limit the throughput.
+                data.reserve(MAX_HEAD);
+            }
             to.write_all(&data).await?;
             data.clear();
             if from.read_buf(&mut data).await? == 0 {

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use etcd_client::{Client, ConnectOptions};
-use etcd_it::{DEADLINE, TestCluster, is_go_3_4};
+use etcd_it::{DEADLINE, TestCluster, is_go_3_4, runtime};
 use etcd_testkit::wait_until;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 /// Connects a client to one member. Requests have a timeout, so that a test always gets a result.
 pub(crate) async fn connect(url: &str) -> Client {
@@ -49,6 +50,19 @@ pub(crate) fn put_many_through(
         while let Some(done) = tasks.join_next().await {
             done.unwrap();
         }
+    });
+}
+
+/// Sends `count` puts at the same time to a member without a quorum, and cancels them after a short time.
+pub(crate) fn give_up_puts(url: &str, count: usize) {
+    runtime().block_on(async {
+        let client = connect(url).await;
+        let put = |_| {
+            let mut client = client.clone();
+            async move { timeout(Duration::from_millis(300), client.put("lost", "", None)).await }
+        };
+        let outcomes = (0..count).map(put).collect::<JoinSet<_>>().join_all().await;
+        assert!(outcomes.iter().all(|outcome| !matches!(outcome, Ok(Ok(_)))), "{outcomes:?}");
     });
 }
 

@@ -1,6 +1,7 @@
 //! Faults of members, and of the connections between them.
 
 use std::process::ExitStatus;
+use std::time::Duration;
 
 use super::{Cluster, ClusterError};
 use crate::process::{Process, ProcessError};
@@ -35,6 +36,14 @@ impl Cluster {
     pub fn heal(&mut self) {
         self.cuts.clear();
         self.apply_cuts();
+    }
+
+    /// Delays everything that members send to each other by at least `latency`.
+    ///
+    /// # Panics
+    /// As [`cut`](Self::cut).
+    pub fn set_latency(&self, latency: Duration) {
+        self.network.as_ref().expect("the cluster was built with a network").set_latency(latency);
     }
 
     fn cut_all(&mut self, cuts: impl IntoIterator<Item = (usize, usize)>) -> Result<(), ClusterError> {

@@ -12,7 +12,7 @@ tests:
       - {series: 'etcd_server_has_leader{job="etcd", instance="a"}', values: '1x120'}
       - {series: 'etcd_server_leader_changes_seen_total{job="etcd", instance="a"}', values: '1x120'}
       - {series: 'etcd_debugging_server_alarms{job="etcd", instance="a", server_id="1", alarm_type="NOSPACE"}', values: '0x120'}
-      - {series: 'etcd_disk_backend_snapshot_duration_seconds_count{job="etcd", instance="a"}', values: '0+1x120'}
+      - {series: 'grpc_server_handled_total{job="etcd", instance="a", grpc_method="Snapshot", grpc_code="OK"}', values: '0+1x120'}
       - {series: 'etcd_server_proposals_committed_total{job="etcd", instance="a"}', values: '0+9000x120'}
       - {series: 'etcd_server_proposals_applied_total{job="etcd", instance="a"}', values: '0+9000x120'}
     alert_rule_test:
@@ -78,7 +78,7 @@ tests:
       - {series: 'etcd_disk_wal_fsync_duration_seconds_bucket{job="etcd", instance="a", le="+Inf"}', values: '0+60x3000'}
       - {series: 'etcd_server_proposals_failed_total{job="etcd", instance="a"}', values: '0+60x3000'}
       - {series: 'etcd_server_leader_changes_seen_total{job="etcd", instance="a"}', values: '0+1x3000'}
-      - {series: 'etcd_disk_backend_snapshot_duration_seconds_count{job="etcd", instance="a"}', values: '5x3000'}
+      - {series: 'grpc_server_handled_total{job="etcd", instance="a", grpc_method="Snapshot", grpc_code="OK"}', values: '5x3000'}
     alert_rule_test:
       - eval_time: 49h
         alertname: EtcdLogSyncSlow

@@ -1,8 +1,11 @@
 //! Checks the files in `deploy/` with their own tools and with the server.
 
+mod dashboard;
+mod failures;
 mod flags;
 mod manifests;
 mod monitoring;
+mod prometheus;
 mod units;
 
 use std::path::{Path, PathBuf};

@@ -18,7 +18,7 @@ fn prometheus_accepts_the_rules() {
     check(Command::new(&promtool).args(["check", "config"]).arg(deployed("monitoring/prometheus.yaml")));
 }
 
-/// Evaluates the rules with example metrics and compares the alerts.
+/// Evaluates the rules with example metrics and compares the texts of the alerts. `failures` has real metrics.
 #[test]
 fn alerts_are_raised_for_the_expected_metrics() {
     let Some(promtool) = foreign("promtool") else { return };
@@ -54,8 +54,7 @@ fn every_metric_exists() {
     let pages = [cluster.member(0).probe(), &lone.probe()].map(|probe| probe.metrics().unwrap());
     let has = |name: &str| pages.iter().any(|page| page.value(name).is_some());
 
-    let mut names = BTreeSet::new();
-    expressions(&serde_json::from_str(&read("monitoring/dashboard.json")).unwrap(), &mut names);
+    let mut names = dashboard_metrics();
     let rules = read("monitoring/alerts.yaml");
     for expression in rules.lines().filter_map(|line| line.trim().strip_prefix("expr: ")) {
         names.extend(metrics(expression));
@@ -63,6 +62,13 @@ fn every_metric_exists() {
     assert!(names.len() > 30, "{names:?}");
     let missing: Vec<_> = names.iter().filter(|name| !has(name)).collect();
     assert!(missing.is_empty(), "no member has these metrics: {missing:?}");
+}
+
+/// Returns the names of all metrics that the dashboard uses.
+pub(super) fn dashboard_metrics() -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    expressions(&serde_json::from_str(&read("monitoring/dashboard.json")).unwrap(), &mut names);
+    names
 }
 
 /// Collects the metrics in all expressions of a dashboard.
@@ -82,7 +88,7 @@ fn expressions(value: &Value, names: &mut BTreeSet<String>) {
 }
 
 /// Returns the metrics in a PromQL expression: names with a `_` that are neither labels nor functions.
-fn metrics(expression: &str) -> Vec<String> {
+pub(super) fn metrics(expression: &str) -> Vec<String> {
     let without_texts: String = expression.split('"').step_by(2).collect();
     let mut bare = without_texts;
     for (start, end) in [("{", '}'), ("[", ']'), ("by (", ')'), ("on (", ')'), ("group_right (", ')')] {
