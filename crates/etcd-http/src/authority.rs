@@ -1,10 +1,11 @@
-//! Fixes the `:authority` header of old clients that send a whole URL.
+//! Replaces each `:authority` that the HTTP/2 library would refuse.
 //!
-//! etcdctl 3.4 passes the URL `http://127.0.0.1:2379` to gRPC for some commands (`endpoint status`, `endpoint
-//! hashkv`), and gRPC sends it as `:authority`. Go's HTTP/2 server accepts any text there, but ours rejects
-//! the request, because a URL is not a valid authority. This layer inspects the first header block of a
-//! connection before the HTTP/2 library does. If it has such a URL, the layer replaces it by the authority of
-//! the URL, in this block and all later ones. Other connections are not inspected any further.
+//! The gRPC server of Go accepts any text there, and clients send whatever names their target: a URL (etcdctl 3.4),
+//! `#initially=[http://127.0.0.1:2379]` (kube-apiserver 1.23), a list of addresses or an escaped path (grpcio). Our
+//! library resets the stream unless the `http` crate parses the text. So this layer reads all header blocks before
+//! the library does, and replaces such a value by `-`. That is no host name, so it matches no host whitelist.
+//!
+//! Bytes are only copied if a block is changed, or if a read ends within it.
 
 mod block;
 mod filter;
@@ -23,10 +24,10 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use crate::layer::Layer;
 use filter::Filter;
 
-/// Replaces URLs in `:authority` headers of an HTTP/2 connection. It must see the connection from the first
+/// Replaces invalid `:authority` headers of an HTTP/2 connection. It must see the connection from the first
 /// byte on.
 pub(crate) struct AuthorityRewriter {
-    /// `None` if nothing is left to rewrite.
+    /// `None` after the end of the stream, or after bytes that cannot be parsed.
     rewriting: Option<Box<Rewriting>>,
 }
 
@@ -38,7 +39,7 @@ struct Rewriting {
 }
 
 impl AuthorityRewriter {
-    /// Rewrites header blocks of at most `limit` bytes. Longer blocks are passed on unchanged.
+    /// Rewrites header blocks of at most `limit` bytes. See [`Filter`] for longer ones.
     pub(crate) fn new(limit: usize) -> Self {
         let rewriting = Rewriting { filter: Filter::new(limit), ready: Vec::new(), from: 0 };
         Self { rewriting: Some(Box::new(rewriting)) }
@@ -58,22 +59,24 @@ impl Rewriting {
         buffer.put_slice(&left[..count]);
         self.from += count;
         if self.from == self.ready.len() {
-            self.ready.clear();
+            self.ready = Vec::new();
             self.from = 0;
         }
         count > 0
     }
 
     /// Takes the bytes that were just read into `buffer`, which are those after the first `before` bytes. If
-    /// there are none, the stream has ended.
-    fn take(&mut self, buffer: &mut ReadBuf<'_>, before: usize) {
+    /// there are none, the stream has ended. Returns whether some of them stay in the buffer.
+    fn take(&mut self, buffer: &mut ReadBuf<'_>, before: usize) -> bool {
         let read = &buffer.filled()[before..];
         if read.is_empty() {
-            self.filter.stop(&mut self.ready);
-        } else {
-            self.filter.feed(read, &mut self.ready);
+            self.filter.end(&mut self.ready);
+            return false;
         }
-        buffer.set_filled(before);
+        let unchanged = self.filter.skip(read);
+        self.filter.feed(&read[unchanged..], &mut self.ready);
+        buffer.set_filled(before + unchanged);
+        unchanged > 0
     }
 }
 
@@ -93,9 +96,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for AuthorityRewriter {
                 self.rewriting = None;
                 break;
             }
+            if rewriting.filter.has_failed() {
+                return Poll::Ready(Err(io::Error::other("a header block is invalid or too long")));
+            }
             let before = buffer.filled().len();
             ready!(Pin::new(&mut *stream).poll_read(context, buffer))?;
-            rewriting.take(buffer, before);
+            if rewriting.take(buffer, before) {
+                return Poll::Ready(Ok(()));
+            }
         }
         Pin::new(stream).poll_read(context, buffer)
     }

@@ -1,7 +1,9 @@
-//! Clients that send a URL as `:authority`. The tests write HTTP/2 frames directly.
+//! Clients that send any text as `:authority`. The tests write HTTP/2 frames directly.
 
 use std::net::SocketAddr;
 
+use etcd_api::Options;
+use etcd_http::{Options as ServeOptions, Workers};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -54,7 +56,7 @@ impl Client {
         self.0.write_all(bytes).await.expect("the server reads");
         let mut kinds = Vec::new();
         loop {
-            let (kind, flags, id) = timeout(TIMEOUT, self.frame()).await.expect("an answer in time");
+            let (kind, flags, id, _) = timeout(TIMEOUT, self.frame()).await.expect("an answer in time");
             if (kind, flags) == (SETTINGS, 0) {
                 self.0.write_all(&frame(SETTINGS, 1, 0, &[])).await.expect("the server reads");
             }
@@ -68,13 +70,13 @@ impl Client {
         }
     }
 
-    async fn frame(&mut self) -> (u8, u8, u8) {
+    async fn frame(&mut self) -> (u8, u8, u8, Vec<u8>) {
         let mut head = [0; 9];
         self.0.read_exact(&mut head).await.expect("the connection stays open");
         let [high, middle, low, kind, flags, .., stream] = head;
         let mut payload = vec![0; u32::from_be_bytes([0, high, middle, low]) as usize];
         self.0.read_exact(&mut payload).await.expect("a whole frame");
-        (kind, flags, stream)
+        (kind, flags, stream, payload)
     }
 }
 
@@ -96,28 +98,69 @@ async fn calls_of_an_old_client_are_answered() {
     assert_eq!(client.exchange(5, &pieces.concat()).await, ANSWER);
 }
 
+/// The gRPC server of etcd 3.7.1 answers all of these.
 #[tokio::test]
-async fn only_urls_are_accepted() {
+async fn calls_with_any_authority_are_answered() {
     let server = Server::start().await;
-    let check = async |authority: &str, expected: &[u8]| {
+    let mut client = Client::connect(server.address).await;
+    let mut streams = (1..).step_by(2);
+    for authority in [
+        b"127.0.0.1:2379".as_slice(),
+        // kube-apiserver 1.23 and CoreDNS 1.8.
+        b"#initially=[http://127.0.0.1:2379]",
+        // grpcio, for several addresses and for a Unix socket.
+        b"a:2379,b:2379",
+        b"dir%2Fe.sock",
+        b"/a",
+        b"",
+        b"a b\\\xc3\xa4\xff",
+    ] {
         let length = u8::try_from(authority.len()).expect("a short authority");
         let path = b"\x83\x86\x44\x20/etcdserverpb.Maintenance/Status";
         let content = b"\x5f\x10application/grpc";
-        let block = [path.as_slice(), &[0x41, length], authority.as_bytes(), content].concat();
-        for byte_by_byte in [false, true] {
-            let mut client = Client::connect(server.address).await;
-            let call = call(1, &block);
-            let (slowly, rest) = call.split_at(if byte_by_byte { call.len() - 1 } else { 0 });
-            for byte in slowly {
-                client.0.write_all(&[*byte]).await.expect("the server reads");
-            }
-            assert_eq!(client.exchange(1, rest).await, expected, "{authority}");
+        let literals = [path.as_slice(), &[0x41, length], authority, content].concat();
+        // The second call has path, authority and content type from the table.
+        for (block, stream) in [literals.as_slice(), b"\x83\x86\xc0\xbf\xbe"].into_iter().zip(&mut streams) {
+            assert_eq!(
+                client.exchange(stream, &call(stream, block)).await,
+                ANSWER,
+                "{}",
+                authority.escape_ascii()
+            );
         }
-    };
-    for good in ["127.0.0.1:2379", "http://127.0.0.1:2379", "https://etcd:2379/", "unix:///run/etcd.sock"] {
-        check(good, &ANSWER).await;
     }
-    for bad in ["ftp://127.0.0.1:2379", "http://", "http://a b"] {
-        check(bad, &[RESET]).await;
+}
+
+#[tokio::test]
+async fn a_replaced_authority_does_not_pass_the_host_whitelist() {
+    let mut options = Options::default();
+    options.host_whitelist = vec!["localhost".to_owned()];
+    let server = Server::start_with(options, ServeOptions::default(), &Workers::default()).await;
+    for (authority, is_allowed) in
+        [("localhost:2379", true), ("http://localhost:2379", false), ("localhost:1,b:1", false), ("", false)]
+    {
+        let length = u8::try_from(authority.len()).expect("a short authority");
+        // `GET /version`, with the header `host: localhost`.
+        let block = [
+            b"\x82\x86\x04\x08/version\x01".as_slice(),
+            &[length],
+            authority.as_bytes(),
+            b"\x0f\x17\x09localhost",
+        ];
+        let mut client = Client::connect(server.address).await;
+        client
+            .0
+            .write_all(&frame(HEADERS, END_HEADERS | END_STREAM, 1, &block.concat()))
+            .await
+            .expect("the server reads");
+        let body = loop {
+            if let (DATA, _, _, body) = timeout(TIMEOUT, client.frame()).await.expect("an answer in time") {
+                break String::from_utf8(body).expect("text");
+            }
+        };
+        assert!(
+            body.contains(if is_allowed { "etcdserver" } else { "DNS rebinding" }),
+            "{authority}: {body}"
+        );
     }
 }

@@ -13,6 +13,11 @@ pub(super) const MAX_PAYLOAD: usize = 16 << 10;
 const PADDED: u8 = 0x08;
 const PRIORITY: u8 = 0x20;
 
+/// Returns whether the payload of a HEADERS frame is a whole block, and nothing else.
+pub(super) const fn is_plain(header: &FrameHeader) -> bool {
+    header.flags & (PADDED | PRIORITY | END_HEADERS) == END_HEADERS
+}
+
 /// A header block, and the other parts of its HEADERS frame.
 pub(super) struct Block<'a> {
     first: FrameHeader,

@@ -1,15 +1,17 @@
 //! The rewriting of a byte stream, without I/O.
 
-use super::block::{Block, MAX_PAYLOAD};
-use super::hpack;
+use super::block::{Block, MAX_PAYLOAD, is_plain};
+use super::hpack::{self, Rewriter};
 use crate::frame::{CONTINUATION, FRAME_HEADER_LEN, FrameHeader, PREFACE};
 
 /// Parses the frames of a connection and rewrites header blocks.
 ///
 /// A header block is held back until it is complete, but at most `limit` bytes. All other bytes are passed on
-/// at once. If the bytes are not valid HTTP/2, the filter passes on everything from there on unchanged.
+/// at once. If a block is longer or is not valid HTTP/2, the filter passes on everything from there on unchanged.
+/// But if the tables of client and server differ by then, it fails: the indexes would mean other headers.
 pub(super) struct Filter {
     mode: Mode,
+    rewriter: Rewriter,
     limit: usize,
     /// The number of bytes to pass on without parsing them.
     pass: usize,
@@ -24,20 +26,19 @@ pub(super) struct Filter {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Mode {
-    /// No header block was received yet.
-    First,
-    /// The first block was rewritten. Later ones may need it as well, if the client has evicted the entry
-    /// from its table.
-    Rewriting,
+    Parsing,
     /// All bytes are passed on unchanged.
     Out,
+    /// No more bytes are passed on.
+    Failed,
 }
 
 impl Filter {
     /// Creates a filter for a connection, starting at the first byte of the preface.
     pub(super) fn new(limit: usize) -> Self {
         Self {
-            mode: Mode::First,
+            mode: Mode::Parsing,
+            rewriter: Rewriter::default(),
             limit,
             pass: PREFACE.len(),
             held: Vec::new(),
@@ -51,9 +52,34 @@ impl Filter {
         self.mode == Mode::Out
     }
 
+    /// Returns whether the connection must be closed.
+    pub(super) fn has_failed(&self) -> bool {
+        self.mode == Mode::Failed
+    }
+
+    /// Processes received bytes as long as they need no change, and returns their number. The caller passes them
+    /// on itself, and the rest to [`Filter::feed`].
+    pub(super) fn skip(&mut self, input: &[u8]) -> usize {
+        let mut at = 0;
+        while self.mode == Mode::Parsing && self.held.is_empty() {
+            let count = self.pass.min(input.len() - at);
+            self.pass -= count;
+            at += count;
+            let Some(header) = FrameHeader::read(&input[at..]) else { break };
+            if header.is_headers() {
+                let block = input[at + FRAME_HEADER_LEN..].get(..header.length).filter(|_| is_plain(&header));
+                if !self.may_hold(&header) || !block.is_some_and(|block| self.rewriter.skip(block)) {
+                    break;
+                }
+            }
+            self.pass = FRAME_HEADER_LEN + header.length;
+        }
+        at
+    }
+
     /// Processes received bytes, and appends the bytes that may be passed on to `ready`.
     pub(super) fn feed(&mut self, mut input: &[u8], ready: &mut Vec<u8>) {
-        while !input.is_empty() {
+        while !input.is_empty() && !self.has_failed() {
             let count = match self.mode {
                 Mode::Out => input.len(),
                 _ if self.pass > 0 => self.pass.min(input.len()),
@@ -75,10 +101,19 @@ impl Filter {
         }
     }
 
-    /// Passes on the bytes that are held back, and finishes the filter: the stream has ended or is invalid.
-    pub(super) fn stop(&mut self, ready: &mut Vec<u8>) {
+    /// Passes on the bytes that are held back, and finishes the filter.
+    pub(super) fn end(&mut self, ready: &mut Vec<u8>) {
         ready.append(&mut self.held);
         self.mode = Mode::Out;
+    }
+
+    /// Finishes the filter at bytes that it cannot parse.
+    fn stop(&mut self, ready: &mut Vec<u8>) {
+        if self.rewriter.tables_differ() {
+            self.mode = Mode::Failed;
+        } else {
+            self.end(ready);
+        }
     }
 
     /// Processes a frame header or a whole frame.
@@ -115,22 +150,21 @@ impl Filter {
     /// Rewrites the complete header block if necessary.
     fn rewrite_block(&mut self, ready: &mut Vec<u8>) {
         let Some(mut block) = Block::join(&self.held) else { return self.stop(ready) };
-        match hpack::rewrite(&block.fragment) {
+        match self.rewriter.rewrite(&block.fragment) {
             Ok(Some(fragment)) => {
                 block.fragment = fragment;
                 block.write(ready);
                 self.held.clear();
-                self.mode = Mode::Rewriting;
                 self.release(ready);
             }
-            Ok(None) if self.mode == Mode::Rewriting => self.release(ready),
-            Ok(None) | Err(hpack::Malformed) => self.stop(ready),
+            Ok(None) => self.release(ready),
+            Err(hpack::Malformed) => self.stop(ready),
         }
     }
 
     /// Passes on the bytes that are held back. The next bytes are a new frame.
     fn release(&mut self, ready: &mut Vec<u8>) {
-        ready.append(&mut self.held);
+        ready.append(&mut std::mem::take(&mut self.held));
         self.frame = 0;
         self.wanted = FRAME_HEADER_LEN;
     }

@@ -1,11 +1,11 @@
-//! Rewrites a header block: replaces the values of `:authority`, and copies everything else.
+//! Rewrites header blocks: replaces invalid values of `:authority`, and keeps the meaning of everything else.
 //!
-//! Client and server each have a dynamic table. Both stay consistent, although only the client's table has
-//! the original value. The new value is never longer than the original one, so the server never evicts an
-//! entry earlier than the client. Indexes count from the newest entry, so each index of the client means the
-//! same entry in the server's table.
+//! Client and server each have a dynamic table, whose indexes count from the newest entry. The replacement is never
+//! added to the server's table, because it may be longer than the original and evict another entry. So the server
+//! lacks these entries of the client, and greater indexes are reduced by their number. The server has all other
+//! entries of the client, because they need no more room there.
 
-use std::borrow::Cow;
+use http::uri::Authority;
 
 use super::huffman;
 
@@ -13,103 +13,160 @@ use super::huffman;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Malformed;
 
-const AUTHORITY: &[u8] = b":authority";
-/// The length of the Huffman encoded name.
-const AUTHORITY_CODED: usize = 8;
-/// The index of the name in the static table.
+const NAME: Text<'_> = Text { is_coded: false, bytes: b":authority" };
+const CODED_NAME: Text<'_> = Text { is_coded: true, bytes: b"\xb8\x3b\x53\x39\xec\x32\x7d\x7f" };
+/// The index of `:authority` in the static table. Its value there is empty, and so invalid.
 const AUTHORITY_INDEX: usize = 1;
+/// The index of the newest entry of the dynamic table.
+const NEWEST: usize = 62;
+/// `:authority: -` as a literal that is not added to the table.
+const REPLACEMENT: &[u8] = b"\x01\x01-";
+/// The maximum length of a value that is remembered as valid, in bytes.
+const MAX_REMEMBERED: usize = 512;
 
-/// Replaces each URL in an `:authority` literal by the authority of that URL. Returns `None` if there is no
-/// such literal.
-///
-/// A new literal has the same type as the old one, but is not Huffman encoded. So a block can become longer,
-/// although no value does.
-///
-/// # Errors
-/// If the block does not follow RFC 7541, section 6.
-pub(super) fn rewrite(block: &[u8]) -> Result<Option<Vec<u8>>, Malformed> {
-    let mut reader = Reader { block, at: 0 };
-    let mut written = Vec::new();
-    let mut copied = 0;
-    while let Some(&first) = block.get(reader.at) {
-        let name = match first {
-            // An indexed field.
-            0x80.. => {
-                reader.integer(7)?;
-                continue;
-            }
-            // A new table size.
-            0x20..=0x3f => {
-                reader.integer(5)?;
-                continue;
-            }
-            // A literal with a new table entry (`0x40..=0x7f`) or without one.
-            0x40..=0x7f => reader.integer(6)?,
-            _ => reader.integer(4)?,
-        };
-        let is_authority = match name {
-            0 => reader.string()?.is_authority(),
-            index => index == AUTHORITY_INDEX,
-        };
-        let from = reader.at;
-        let value = reader.string()?;
-        if !is_authority {
-            continue;
-        }
-        let Some(value) = value.text() else { continue };
-        let Some(replacement) = authority_of(&value) else { continue };
-        written.extend_from_slice(&block[copied..from]);
-        write_plain(replacement, &mut written);
-        copied = reader.at;
-    }
-    if copied == 0 {
-        return Ok(None);
-    }
-    written.extend_from_slice(&block[copied..]);
-    Ok(Some(written))
+/// Rewrites the header blocks of one connection. It must see all of them, in order.
+#[derive(Default)]
+pub(super) struct Rewriter {
+    table: Table,
+    /// The last valid value and whether it is Huffman encoded. Some clients send it with each request.
+    valid: Option<(bool, Vec<u8>)>,
 }
 
-/// Returns the authority of a URL, or `None` if `value` is not a URL with an authority. The result is never
-/// longer than the URL. Old clients also send the path of a socket; its authority is `localhost`.
-fn authority_of(value: &[u8]) -> Option<&[u8]> {
-    const LOCAL: &[u8] = b"localhost";
-    if value.starts_with(b"/") {
-        return (value.len() >= LOCAL.len()).then_some(LOCAL);
+impl Rewriter {
+    /// Returns the block for the server, or `None` if it needs no change.
+    ///
+    /// # Errors
+    /// If the block does not follow RFC 7541, section 6.
+    pub(super) fn rewrite(&mut self, block: &[u8]) -> Result<Option<Vec<u8>>, Malformed> {
+        let mut table = self.table;
+        let mut reader = Reader { block, at: 0 };
+        let (mut written, mut copied) = (Vec::new(), 0);
+        while let Some(&first) = block.get(reader.at) {
+            let start = reader.at;
+            let bits = match first {
+                // An indexed field.
+                0x80.. => 7,
+                // A literal with a new table entry.
+                0x40.. => 6,
+                // A new table size.
+                0x20.. => {
+                    reader.integer(5)?;
+                    continue;
+                }
+                // A literal without a table entry.
+                _ => 4,
+            };
+            let index = reader.integer(bits)?;
+            let after_index = reader.at;
+            let (is_authority, is_invalid) = if bits == 7 {
+                (table.is_authority(index), table.is_invalid(index))
+            } else {
+                let is_authority = match index {
+                    0 => [NAME, CODED_NAME].contains(&reader.string()?),
+                    index => table.is_authority(index),
+                };
+                let value = reader.string()?;
+                (is_authority, is_authority && !self.is_valid(&value))
+            };
+            let server_index = table.server_index(index);
+            if is_invalid {
+                written.extend_from_slice(&block[copied..start]);
+                written.extend_from_slice(REPLACEMENT);
+                copied = reader.at;
+            } else if server_index != index {
+                written.extend_from_slice(&block[copied..start]);
+                write_integer(first, bits, server_index, &mut written);
+                copied = after_index;
+            }
+            if bits == 6 {
+                table.add(is_authority, is_invalid);
+            }
+        }
+        self.table = table;
+        if copied == 0 {
+            return Ok(None);
+        }
+        written.extend_from_slice(&block[copied..]);
+        Ok(Some(written))
     }
-    let colon = value.iter().position(|byte| *byte == b':')?;
-    let (scheme, rest) = value.split_at(colon);
-    let rest = rest.strip_prefix(b"://")?;
-    let is = |known: &[&str]| known.iter().any(|known| scheme.eq_ignore_ascii_case(known.as_bytes()));
-    if is(&["unix", "unixs"]) {
-        return (value.len() >= LOCAL.len()).then_some(LOCAL);
+
+    /// Processes the block only if it needs no change. Returns whether it was processed.
+    pub(super) fn skip(&mut self, block: &[u8]) -> bool {
+        let before = self.table;
+        let is_unchanged = self.rewrite(block) == Ok(None);
+        if !is_unchanged {
+            self.table = before;
+        }
+        is_unchanged
     }
-    let end = rest.iter().position(|byte| b"/?#".contains(byte)).unwrap_or(rest.len());
-    (is(&["http", "https"]) && end > 0).then_some(&rest[..end])
+
+    /// Returns whether the client's table may have entries that the server's table lacks.
+    pub(super) const fn tables_differ(&self) -> bool {
+        self.table.invalid != 0
+    }
+
+    /// Returns whether the HTTP/2 library accepts this value of `:authority`.
+    fn is_valid(&mut self, value: &Text<'_>) -> bool {
+        let Text { is_coded, bytes } = *value;
+        if self.valid.as_ref().is_some_and(|valid| valid.0 == is_coded && valid.1 == bytes) {
+            return true;
+        }
+        let parses = |text: &[u8]| Authority::try_from(text).is_ok();
+        let is_valid =
+            if is_coded { huffman::decode(bytes).is_some_and(|text| parses(&text)) } else { parses(bytes) };
+        if is_valid && bytes.len() <= MAX_REMEMBERED {
+            self.valid = Some((is_coded, bytes.to_vec()));
+        }
+        is_valid
+    }
+}
+
+/// The client's dynamic table, with one bit for each entry. Bit 0 is the newest entry.
+///
+/// The server allows 4,096 bytes, and an entry has at least 32. So there are at most 128 entries. Evictions do not
+/// matter, because they do not change the indexes of the other entries.
+#[derive(Default, Clone, Copy)]
+struct Table {
+    /// The entries with the name `:authority`.
+    authorities: u128,
+    /// Those of them with an invalid value.
+    invalid: u128,
+}
+
+impl Table {
+    fn add(&mut self, is_authority: bool, is_invalid: bool) {
+        self.authorities = self.authorities << 1 | u128::from(is_authority);
+        self.invalid = self.invalid << 1 | u128::from(is_invalid);
+    }
+
+    fn is_authority(&self, index: usize) -> bool {
+        index == AUTHORITY_INDEX || bit(index).is_some_and(|bit| self.authorities & bit != 0)
+    }
+
+    fn is_invalid(&self, index: usize) -> bool {
+        index == AUTHORITY_INDEX || bit(index).is_some_and(|bit| self.invalid & bit != 0)
+    }
+
+    /// Returns the server's index for an entry. For an entry that the server lacks, it has the same name.
+    fn server_index(&self, index: usize) -> usize {
+        match bit(index) {
+            None => index,
+            Some(bit) if self.invalid & bit != 0 => AUTHORITY_INDEX,
+            Some(bit) => index - (self.invalid & (bit - 1)).count_ones() as usize,
+        }
+    }
+}
+
+/// Returns `None` if the index cannot be one of the dynamic table.
+fn bit(index: usize) -> Option<u128> {
+    1_u128.checked_shl(index.checked_sub(NEWEST)?.try_into().ok()?)
 }
 
 /// An encoded HPACK string.
+#[derive(PartialEq, Eq)]
 struct Text<'a> {
     is_coded: bool,
     bytes: &'a [u8],
-}
-
-impl<'a> Text<'a> {
-    fn is_authority(&self) -> bool {
-        if self.is_coded {
-            self.bytes.len() == AUTHORITY_CODED && self.text().as_deref() == Some(AUTHORITY)
-        } else {
-            self.bytes == AUTHORITY
-        }
-    }
-
-    /// Decodes the string. Returns `None` if it has a byte that is not allowed in URLs.
-    fn text(&self) -> Option<Cow<'a, [u8]>> {
-        if self.is_coded {
-            huffman::decode(self.bytes).map(Cow::Owned)
-        } else {
-            Some(Cow::Borrowed(self.bytes))
-        }
-    }
 }
 
 struct Reader<'a> {
@@ -151,19 +208,16 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Writes a string without Huffman encoding.
-fn write_plain(text: &[u8], written: &mut Vec<u8>) {
-    const FULL: usize = 0x7f;
-    if text.len() < FULL {
-        written.push(text.len() as u8);
-    } else {
-        written.push(FULL as u8);
-        let mut rest = text.len() - FULL;
-        while rest >= 0x80 {
-            written.push(rest as u8 | 0x80);
-            rest >>= 7;
-        }
-        written.push(rest as u8);
+/// Writes an integer that begins in the low `bits` of a byte. The other bits are those of `first`.
+fn write_integer(first: u8, bits: u32, value: usize, written: &mut Vec<u8>) {
+    let full: u8 = (1 << bits) - 1;
+    let Some(mut rest) = value.checked_sub(full.into()) else {
+        return written.push(first & !full | value as u8);
+    };
+    written.push(first | full);
+    while rest >= 0x80 {
+        written.push(rest as u8 | 0x80);
+        rest >>= 7;
     }
-    written.extend_from_slice(text);
+    written.push(rest as u8);
 }

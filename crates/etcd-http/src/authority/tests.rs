@@ -1,4 +1,4 @@
-//! Header blocks of old clients, and all input that must stay unchanged.
+//! Header blocks with an invalid `:authority`, and all input that must stay unchanged.
 
 mod connection;
 mod damage;
@@ -23,7 +23,7 @@ const PADDED: u8 = 0x08;
 const PRIORITY: u8 = 0x20;
 
 /// The start of the header block that etcdctl 3.4.23 sends for `--endpoints=http://127.0.0.1:23790 endpoint
-/// status`, up to `:authority`; and the same block with a valid authority.
+/// status`, up to `:authority`; and the same block with the replacement.
 const OLD: &[u8] = b"\
     \x83\x86\x45\x97\x60\xa9\x24\x88\x2d\x9d\xcb\x65\x71\xaf\xa0\x66\xa9\x25\xa8\x75\x10\xac\x6e\x48\xd3\
     \x6a\x3f\
@@ -31,7 +31,7 @@ const OLD: &[u8] = b"\
 const CORRECTED: &[u8] = b"\
     \x83\x86\x45\x97\x60\xa9\x24\x88\x2d\x9d\xcb\x65\x71\xaf\xa0\x66\xa9\x25\xa8\x75\x10\xac\x6e\x48\xd3\
     \x6a\x3f\
-    \x41\x0f127.0.0.1:23790";
+    \x01\x01-";
 
 fn frame(kind: u8, flags: u8, payload: &[u8]) -> Vec<u8> {
     let mut frame = (payload.len() as u32).to_be_bytes()[1..].to_vec();
@@ -45,15 +45,31 @@ fn connection(frames: &[Vec<u8>]) -> Vec<u8> {
     [PREFACE, &frame(SETTINGS, 0, &[]), &frames.concat()].concat()
 }
 
-/// Returns the output of a filter that gets the bytes in chunks of this size.
-fn filtered(bytes: &[u8], chunk: usize) -> Vec<u8> {
+/// Passes bytes through a filter as the layer does.
+fn pass(filter: &mut Filter, bytes: &[u8], output: &mut Vec<u8>) {
+    let (unchanged, rest) = bytes.split_at(filter.skip(bytes));
+    output.extend(unchanged);
+    filter.feed(rest, output);
+}
+
+/// Returns the output of a filter that gets the bytes in chunks of these lengths, which are repeated.
+fn in_chunks(mut bytes: &[u8], lengths: &[usize]) -> Vec<u8> {
     let mut filter = Filter::new(LIMIT);
-    let mut ready = Vec::new();
-    for chunk in bytes.chunks(chunk) {
-        filter.feed(chunk, &mut ready);
+    let mut output = Vec::new();
+    let mut lengths = lengths.iter().cycle();
+    while let Some(length) = lengths.next().filter(|_| !bytes.is_empty()) {
+        let (chunk, rest) = bytes.split_at(bytes.len().min(*length));
+        pass(&mut filter, chunk, &mut output);
+        bytes = rest;
     }
-    filter.stop(&mut ready);
-    ready
+    if !filter.has_failed() {
+        filter.end(&mut output);
+    }
+    output
+}
+
+fn filtered(bytes: &[u8], chunk: usize) -> Vec<u8> {
+    in_chunks(bytes, &[chunk])
 }
 
 /// Returns an HPACK string.

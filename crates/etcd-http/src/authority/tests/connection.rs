@@ -56,6 +56,15 @@ async fn an_incomplete_block_is_passed_on_at_the_end() {
 }
 
 #[tokio::test]
+async fn the_connection_fails_if_the_tables_cannot_be_kept_consistent() {
+    let (mut client, server) = duplex(4096);
+    client.write_all(&[call(OLD), frame(HEADERS, END_HEADERS, b"\x41")].concat()).await.expect("a pipe");
+    let mut read = Vec::new();
+    let ended = Layered::new(server, AuthorityRewriter::new(LIMIT)).read_to_end(&mut read).await;
+    assert!(ended.is_err() && read == call(CORRECTED));
+}
+
+#[tokio::test]
 async fn writes_are_passed_on() {
     let (mut client, server) = duplex(64);
     let mut server = Layered::new(server, AuthorityRewriter::new(LIMIT));

@@ -1,12 +1,12 @@
 //! Invalid requests, which the server must see unchanged, and random bytes.
 
 use proptest::prelude::{Just, Strategy, any};
-use proptest::{collection, prop_assert, prop_assert_eq, prop_oneof, proptest};
+use proptest::{collection, prop_assert_eq, prop_oneof, proptest};
 
 use super::super::filter::Filter;
 use super::{
     CONTINUATION, CORRECTED, DATA, END_HEADERS, HEADERS, LIMIT, OLD, PADDED, PREFACE, PRIORITY, connection,
-    filtered, frame,
+    filtered, frame, in_chunks,
 };
 
 #[test]
@@ -26,11 +26,10 @@ fn invalid_header_blocks_are_not_changed() {
         &[frame(HEADERS, END_HEADERS | PRIORITY, b"\0\0\0\0"), whole()],
         // The block ends within a literal.
         &[frame(HEADERS, END_HEADERS, &OLD[..OLD.len() - 1]), whole()],
-        &[frame(HEADERS, END_HEADERS, b""), whole()],
         // The payload is too long.
         &[frame(HEADERS, END_HEADERS, &[OLD, &[0x82; 16 << 10]].concat()), whole()],
         // A CONTINUATION frame without a block, and incomplete frames.
-        &[frame(CONTINUATION, END_HEADERS, OLD), frame(HEADERS, END_HEADERS, CORRECTED), whole()],
+        &[frame(CONTINUATION, END_HEADERS, OLD), frame(HEADERS, END_HEADERS, CORRECTED)],
         &[whole()[..20].to_vec()],
         &[begun(), frame(CONTINUATION, END_HEADERS, &OLD[10..])[..9].to_vec()],
     ];
@@ -43,11 +42,13 @@ fn invalid_header_blocks_are_not_changed() {
 }
 
 #[test]
-fn invalid_bytes_after_a_rewritten_block_are_not_changed() {
-    let damaged = frame(HEADERS, END_HEADERS, b"\x41\x0ahttp");
+fn nothing_is_passed_on_after_an_unparsed_block_if_the_tables_differ() {
     let whole = |block| frame(HEADERS, END_HEADERS, block);
-    let input = connection(&[whole(OLD), damaged.clone(), whole(OLD)]);
-    assert_eq!(filtered(&input, 3), connection(&[whole(CORRECTED), damaged, whole(OLD)]));
+    let too_long = [frame(HEADERS, 0, &[]), frame(CONTINUATION, 0, &[0x82; 16 << 10]).repeat(4)].concat();
+    for unparsed in [whole(b"\x41\x0ahttp"), too_long] {
+        let input = connection(&[whole(OLD), unparsed, whole(b"\xbe")]);
+        assert_eq!(filtered(&input, 3), connection(&[whole(CORRECTED)]));
+    }
 }
 
 #[test]
@@ -88,22 +89,6 @@ fn any_frame() -> impl Strategy<Value = Vec<u8>> {
     (kind, any::<u8>(), block).prop_map(|(kind, flags, block)| frame(kind, flags, &block.concat()))
 }
 
-/// Returns the output for chunks of these lengths, repeated until the end of the input.
-fn in_chunks(input: &[u8], lengths: &[usize]) -> Vec<u8> {
-    let mut filter = Filter::new(LIMIT);
-    let (mut output, mut rest) = (Vec::new(), input);
-    for length in lengths.iter().cycle() {
-        let (chunk, after) = rest.split_at((*length).min(rest.len()));
-        filter.feed(chunk, &mut output);
-        rest = after;
-        if rest.is_empty() {
-            break;
-        }
-    }
-    filter.stop(&mut output);
-    output
-}
-
 proptest! {
     #[test]
     fn random_bytes_are_not_changed(
@@ -123,8 +108,5 @@ proptest! {
         let input = [connection(&frames), tail].concat();
         let output = in_chunks(&input, &lengths);
         prop_assert_eq!(&output, &filtered(&input, input.len()));
-        let has_url = |bytes: &[u8]| bytes.windows(7).any(|seven| seven == b"http://")
-            || bytes.windows(4).any(|four| four == b"\x9d\x29\xae\xe3");
-        prop_assert!(has_url(&input) || output == input);
     }
 }

@@ -4,7 +4,7 @@ use super::super::block::MAX_PAYLOAD;
 use super::super::filter::Filter;
 use super::{
     CONTINUATION, CORRECTED, DATA, END_HEADERS, END_STREAM, HEADERS, LIMIT, OLD, PADDED, PREFACE, PRIORITY,
-    SETTINGS, connection, filtered, frame, string,
+    SETTINGS, connection, filtered, frame, pass,
 };
 
 /// Checks the output for all chunk sizes, and for all ways to split the input in two.
@@ -18,8 +18,8 @@ fn check(frames: &[Vec<u8>], expected: &[Vec<u8>]) {
     for cut in 0..input.len().min(300) {
         let mut filter = Filter::new(LIMIT);
         let mut output = Vec::new();
-        filter.feed(&input[..cut], &mut output);
-        filter.feed(&input[cut..], &mut output);
+        pass(&mut filter, &input[..cut], &mut output);
+        pass(&mut filter, &input[cut..], &mut output);
         assert!(output == expected, "split at {cut}");
     }
 }
@@ -36,22 +36,17 @@ fn the_url_of_etcdctl_is_replaced() {
 #[test]
 fn later_blocks_are_rewritten() {
     let body = frame(DATA, END_STREAM, &[7; 40]);
-    let indexed = headers(b"\x83\x86\xbe\xbf");
     let frames =
-        |block| [headers(block), body.clone(), indexed.clone(), body.clone(), headers(block), body.clone()];
-    check(&frames(OLD), &frames(CORRECTED));
+        |block, indexed| [headers(CORRECTED), headers(block), body.clone(), headers(indexed), headers(block)];
+    // The authority and the path from the table.
+    check(&frames(OLD, b"\x83\xbe\xbf"), &frames(CORRECTED, b"\x83\x01\x01-\xbe"));
 }
 
 #[test]
-fn nothing_is_changed_after_a_valid_first_block() {
-    let frames = [headers(CORRECTED), headers(OLD)];
-    check(&frames, &frames);
-    let mut filter = Filter::new(LIMIT);
-    let mut output = Vec::new();
-    filter.feed(&connection(&[]), &mut output);
-    assert!(!filter.is_out());
-    filter.feed(&headers(CORRECTED), &mut output);
-    assert!(filter.is_out());
+fn usual_calls_are_not_copied() {
+    let call = [headers(b"\x83\x41\x06etcd:1\x01\x06etcd:1\xbe"), frame(DATA, END_STREAM, &[7; 40])].concat();
+    let input = connection(&[call.clone(), call]);
+    assert_eq!(Filter::new(LIMIT).skip(&input), input.len());
 }
 
 #[test]
@@ -91,11 +86,9 @@ fn a_block_in_several_frames_is_rewritten() {
 
 #[test]
 fn a_block_that_becomes_too_long_is_split() {
-    // `http://`, followed by zeros. They take 5 bits each in the Huffman code, and 8 bits in the new literal.
-    let zeros = 24_003;
-    let coded = [b"\x9d\x29\xae\xe3\x0c".as_slice(), &vec![0; (1 + 5 * zeros) / 8]].concat();
-    let block = [b"\x41", &*string(&coded, true)].concat();
-    let plain = [b"\x41", &*string("0".repeat(zeros).as_bytes(), false)].concat();
+    // Each index of the empty authority becomes a literal of three bytes.
+    let block = vec![0x81; 8000];
+    let plain = b"\x01\x01-".repeat(block.len());
     assert!(block.len() < MAX_PAYLOAD && plain.len() > MAX_PAYLOAD);
     let priority = b"\0\0\0\0\x0f";
     let (first, rest) = plain.split_at(MAX_PAYLOAD - priority.len());

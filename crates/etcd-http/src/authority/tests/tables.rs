@@ -1,13 +1,12 @@
-//! The client's table has URLs, and the server's table has their authorities. Indexes must mean the same
-//! entries.
+//! The client's table has invalid authorities, and the server's table lacks them. Both must get the same headers.
 
 use std::collections::VecDeque;
 
 use proptest::prelude::{Just, Strategy};
-use proptest::{collection, prop_assert_eq, prop_oneof, proptest};
+use proptest::{collection, prop_assert_eq, prop_assume, prop_oneof, proptest};
 
 use super::super::filter::Filter;
-use super::{END_HEADERS, HEADERS, LIMIT, connection, frame, integer, string};
+use super::{END_HEADERS, HEADERS, LIMIT, connection, frame, integer, pass, string};
 
 type Field = (String, String);
 
@@ -69,7 +68,9 @@ fn encode(table: &mut Table, steps: &[Step]) -> Vec<u8> {
                     continue;
                 }
                 let (name, value) = field;
-                if name == ":authority" {
+                if let Some(index) = table.entries.iter().rposition(|entry| entry.0 == *name) {
+                    block.extend(integer(*kind, if *kind == 0x40 { 6 } else { 4 }, STATIC + 1 + index));
+                } else if name == ":authority" {
                     block.push(kind | 1);
                 } else {
                     block.push(*kind);
@@ -132,9 +133,10 @@ impl Decoder<'_> {
                 let max = self.integer(5);
                 self.table.resize(max);
             } else {
-                let name = match self.byte() & 0x0f {
+                let name = match self.integer(if first & 0x40 == 0 { 4 } else { 6 }) {
+                    0 => self.string(),
                     1 => ":authority".to_owned(),
-                    _ => self.string(),
+                    index => self.table.entries[index - STATIC - 1].0.clone(),
                 };
                 let field = (name, self.string());
                 if first & 0x40 != 0 {
@@ -150,7 +152,8 @@ impl Decoder<'_> {
 fn authority() -> impl Strategy<Value = Field> {
     let value = prop_oneof![
         Just("http://127.0.0.1:2379".to_owned()),
-        Just("http://127.0.0.2:2379/".to_owned()),
+        Just(String::new()),
+        (0..100_u8).prop_map(|port| format!("etcd:{port}")),
         Just("unix:///run/etcd.sock".to_owned()),
         (1..300_usize).prop_map(|length| format!("https://{}", "h".repeat(length))),
     ];
@@ -158,23 +161,20 @@ fn authority() -> impl Strategy<Value = Field> {
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let other =
-        (0..12_u8, 0..900_usize).prop_map(|(name, length)| (format!("x-{name}"), "v".repeat(length / 9 * 9)));
+    let other = (0..12_u8, prop_oneof![20 => 0..30_usize, 1 => 0..5000_usize])
+        .prop_map(|(name, length)| (format!("x-{name}"), "v".repeat(length)));
     let field = prop_oneof![authority(), other];
     let kind = prop_oneof![4 => Just(0x40), 1 => Just(0x00), 1 => Just(0x10)];
     prop_oneof![
         1 => prop_oneof![0..200_usize, Just(4096)].prop_map(Step::Resize),
-        12 => (field, kind).prop_map(|(field, kind)| Step::Field { field, kind }),
+        100 => (field, kind).prop_map(|(field, kind)| Step::Field { field, kind }),
     ]
 }
 
 fn expected(steps: &[Step]) -> Vec<Field> {
     let correct = |(name, value): &Field| {
-        let value = match value.split_once("://") {
-            Some(("unix", _)) => "localhost",
-            Some((_, rest)) => rest.trim_end_matches('/'),
-            None => value,
-        };
+        let is_valid = name != ":authority" || value.starts_with("etcd:");
+        let value = if is_valid { value } else { "-" };
         (name.clone(), value.to_owned())
     };
     let field = |step: &Step| match step {
@@ -188,7 +188,7 @@ proptest! {
     #[test]
     fn tables_stay_consistent(
         first in authority(),
-        blocks in collection::vec(collection::vec(step(), 0..10), 1..20),
+        blocks in collection::vec(collection::vec(step(), 0..30), 1..20),
         chunk in 1..500_usize,
     ) {
         let first = vec![Step::Field { field: first, kind: 0x40 }];
@@ -198,8 +198,9 @@ proptest! {
         for steps in std::iter::once(&first).chain(&blocks) {
             let sent = frame(HEADERS, END_HEADERS, &encode(&mut client, steps));
             let mut received = Vec::new();
-            sent.chunks(chunk).for_each(|chunk| filter.feed(chunk, &mut received));
+            sent.chunks(chunk).for_each(|chunk| pass(&mut filter, chunk, &mut received));
             let decoder = Decoder { table: &mut server, block: &received[9..] };
+            prop_assume!(sent.len() < 16_000);
             prop_assert_eq!(decoder.fields(), expected(steps));
         }
     }
