@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use etcd_membership::{Quoted, QuotedList, Url, Urls};
+use etcd_net::{Address, Resolver};
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::{info, warn};
 
@@ -18,19 +19,20 @@ pub trait HostResolver: Sync {
     fn resolve(&self, host: &str) -> impl Future<Output = io::Result<Vec<IpAddr>>> + Send;
 }
 
-/// Uses the resolver of the operating system.
+/// Uses the system's hosts file and name servers.
 #[derive(Debug, Clone, Copy)]
 pub struct SystemResolver;
 
 impl HostResolver for SystemResolver {
     async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
-        Ok(tokio::net::lookup_host((host, 0)).await?.map(|address| address.ip()).collect())
+        HostResolver::resolve(&Resolver::system(), host).await
     }
 }
 
-impl HostResolver for etcd_dns::Resolver {
+impl HostResolver for Resolver {
     async fn resolve(&self, host: &str) -> io::Result<Vec<IpAddr>> {
-        self.addresses(host).await.map_err(io::Error::other)
+        let found = self.resolve(&Address::of_url(host, 0)).await.map_err(io::Error::other)?;
+        Ok(found.iter().map(SocketAddr::ip).collect())
     }
 }
 

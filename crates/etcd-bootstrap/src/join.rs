@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use etcd_membership::{Cluster, ClusterVersion, Member, MemberId, Urls, UrlsMap, can_join};
+use etcd_net::{START_LIMIT, wait_for};
 use tokio::time::Instant;
 
 use crate::compare::{CompareError, HostResolver, same_urls};
 use crate::error::BootstrapError;
 use crate::options::{InitialCluster, Mode, Options};
-use crate::peers::{PeerProbe, cluster_versions, fetch_cluster, is_downgrading};
+use crate::peers::{FetchError, PeerProbe, cluster_versions, fetch_cluster, is_downgrading};
 use crate::start::{check_duplicates, local_member, own_urls};
 
 /// Maximum duration of a request for the running cluster, for each URL.
@@ -29,8 +30,11 @@ pub(crate) async fn existing_cluster(
         Cluster::from_urls_map(map, &options.token).map_err(|cause| BootstrapError::Ids { cause })?;
     let local = local_member(&expected, options, map)?;
     let others = expected.remote_peer_urls(&options.name);
-    let running =
-        fetch_cluster(probe, &others, FETCH_LIMIT, true).await.map_err(BootstrapError::unreachable)?;
+    // The names of the members may not resolve yet, or the network of this host is not ready.
+    let may_pass = |error: &FetchError| *error == FetchError::NoAnswer && !others.is_empty();
+    let fetch = || fetch_cluster(probe, &others, FETCH_LIMIT, true);
+    let running = wait_for("a member of the running cluster", START_LIMIT, may_pass, fetch).await;
+    let running = running.map_err(BootstrapError::unreachable)?;
     let local_id = find_local(options, &expected, local, &running, resolver).await?;
     let versions = cluster_versions(probe, &running, local_id, options.version_limit).await;
     let downgrading = is_downgrading(probe, &running, local_id, options.version_limit).await;

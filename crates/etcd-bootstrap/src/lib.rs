@@ -47,7 +47,8 @@ use etcd_membership::UrlsMap;
 /// Finds the cluster of a member that has no data.
 ///
 /// Maximum duration: 30 s for all name look-ups together; for each other peer URL, 1 s when starting a
-/// cluster and 10 s when joining one. Waiting for registrations with a discovery service has no limit.
+/// cluster and 10 s when joining one, which is repeated for 30 s. Waiting for registrations with a discovery
+/// service has no limit.
 /// Cancel safety: this member's state is not changed, but a discovery service keeps the registration.
 ///
 /// # Errors

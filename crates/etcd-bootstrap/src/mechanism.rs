@@ -1,8 +1,8 @@
 //! The mechanisms for finding the members of a cluster. A member uses exactly one.
 
 use etcd_discovery::{DiscoveryError, Found, V2Options, V3Options, join_v2, join_v3};
-use etcd_dns::Resolver;
 use etcd_membership::Cluster;
+use etcd_net::Resolver;
 use tracing::{error, info, warn};
 
 use crate::error::BootstrapError;

@@ -1,7 +1,6 @@
 //! The `etcd-discovery-service` binary.
 #![expect(clippy::print_stderr, reason = "a command-line program prints errors")]
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -13,9 +12,9 @@ use etcd_discovery_service::{
     EmbeddedMember, EmbeddedOptions, Options, Rate, Service, Storage, port_options,
 };
 use etcd_http::{Routes, Workers};
+use etcd_net::{Address, ListenOptions, listen};
 use etcd_server::logging::{self, Format, Output};
 use etcd_tls::{Acceptor, Pair, Tls, reload_changed_files};
-use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::info;
@@ -32,7 +31,7 @@ const MAX_HANDSHAKES: usize = 1024;
 struct Arguments {
     /// Address to listen on
     #[arg(long, default_value = "127.0.0.1:8087", value_name = "HOST:PORT")]
-    listen: SocketAddr,
+    listen: Address,
     /// PEM file with the server certificate; enables TLS; changed files are reloaded
     #[arg(long, requires = "key_file", value_name = "FILE")]
     cert_file: Option<PathBuf>,
@@ -98,7 +97,7 @@ async fn main() -> ExitCode {
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let tls = tls(&arguments)?;
-    let listener = TcpListener::bind(arguments.listen)
+    let listener = listen(&arguments.listen, ListenOptions::default())
         .await
         .with_context(|| format!("cannot listen on {}", arguments.listen))?;
     let mut member = if arguments.endpoints.is_empty() {
@@ -116,7 +115,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         None => arguments.endpoints.clone(),
     };
     let service = Service::new(storage(endpoints, &arguments)?, options(&arguments));
-    let address = listener.local_addr().unwrap_or(arguments.listen);
+    let address = listener.local_addr()?;
     info!(%address, tls = tls.is_some(), "serving the discovery protocol");
     let drain = CancellationToken::new();
     let keeping = tls.clone().map(|tls| tokio::spawn(reload_changed_files(tls)));

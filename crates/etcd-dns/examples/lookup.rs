@@ -3,7 +3,8 @@
 
 use std::error::Error;
 
-use etcd_dns::{Resolver, find_endpoints};
+use etcd_dns::find_endpoints;
+use etcd_net::Resolver;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
@@ -11,7 +12,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let domain = arguments.next().ok_or("usage: lookup <domain> [name server]")?;
     let resolver = match arguments.next() {
         Some(server) => Resolver::at(&server).await?,
-        None => Resolver::system()?,
+        None => Resolver::system(),
     };
     for endpoint in find_endpoints(&domain, "", &resolver).await? {
         println!("{endpoint}");

@@ -1,8 +1,10 @@
 //! Client endpoints.
 
+use etcd_net::Resolver;
+
 use crate::error::DnsError;
-use crate::resolver::{Resolver, Target};
 use crate::service::{CLIENTS, record_name, url, with_suffix};
+use crate::target::{Target, look_up};
 
 /// A client endpoint, with the record that contains it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +43,7 @@ pub async fn find_ranked_endpoints(
 ) -> Result<Vec<Endpoint>, DnsError> {
     let [tls, plain] = CLIENTS.map(|(service, scheme)| (with_suffix(service, suffix), scheme));
     let (tls_name, plain_name) = (record_name(&tls.0, domain), record_name(&plain.0, domain));
-    let (found_tls, found_plain) = tokio::join!(resolver.services(&tls_name), resolver.services(&plain_name));
+    let (found_tls, found_plain) = tokio::join!(look_up(&tls_name, resolver), look_up(&plain_name, resolver));
     if let (Err(tls), Err(plain)) = (&found_tls, &found_plain) {
         return Err(DnsError::NoEndpoints { tls: tls.clone(), plain: plain.clone() });
     }

@@ -1,8 +1,7 @@
 //! Errors of DNS discovery.
 
 use etcd_membership::{Quoted, UrlError};
-
-use crate::resolver::LookupError;
+use etcd_net::LookupError;
 
 /// The error of finding a cluster. The texts are etcd's.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

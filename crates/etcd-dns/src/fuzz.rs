@@ -2,11 +2,11 @@
 
 use std::net::SocketAddr;
 
-use hickory_resolver::proto::op::Message;
+use hickory_proto::op::Message;
 
 use crate::members::{Entries, Options};
-use crate::resolver::targets;
 use crate::service::{PEERS, record_name, url};
+use crate::target::targets;
 
 /// Decodes a name server's answer to the search for members; the first target is this member.
 ///

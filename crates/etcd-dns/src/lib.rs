@@ -9,7 +9,6 @@
 //!
 //! - [`find_members`]: finds the initial members of a cluster, including the calling member.
 //! - [`find_endpoints`]: finds the client endpoints of a cluster.
-//! - [`Resolver`]: uses the system's name servers, or a given one.
 //!
 //! # Invariants
 //! - All members get the same set of URLs, or an error: if a target cannot be resolved, it is not skipped.
@@ -17,9 +16,10 @@
 //!
 //! ```no_run
 //! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-//! use etcd_dns::{Options, Resolver, find_members};
+//! use etcd_dns::{Options, find_members};
+//! use etcd_net::Resolver;
 //!
-//! let resolver = Resolver::system()?;
+//! let resolver = Resolver::system();
 //! let options = Options::new("infra0", "example.com", "http://10.0.1.10:2380".parse()?);
 //! let found = find_members(&options, &resolver).await?;
 //! println!("{}", found.members); // 0=http://infra1.example.com:2380,infra0=http://infra0.example.com:2380,…
@@ -30,8 +30,8 @@
 mod endpoints;
 mod error;
 mod members;
-mod resolver;
 mod service;
+mod target;
 
 #[doc(hidden)]
 pub mod fuzz;
@@ -39,4 +39,4 @@ pub mod fuzz;
 pub use endpoints::{Endpoint, find_endpoints, find_ranked_endpoints};
 pub use error::DnsError;
 pub use members::{Found, Options, find_members};
-pub use resolver::{LookupError, Resolver, ResolverError, Target};
+pub use target::Target;

@@ -4,19 +4,24 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use etcd_membership::{Urls, UrlsMap};
+use etcd_net::{Address, LookupError, Resolver, START_LIMIT, wait_for};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use tokio::time::{Instant, sleep, timeout_at};
-use tracing::{info, warn};
+use tokio::time::{Instant, timeout_at};
+use tracing::{debug, info, warn};
 
 use crate::error::DnsError;
-use crate::resolver::{LookupError, Resolver, Target};
 use crate::service::{PEERS, record_name, url, with_suffix};
+use crate::target::{Target, look_up};
 
 /// Maximum number of concurrent lookups.
 const CONCURRENCY: usize = 16;
 
-/// Pause before a lookup is repeated.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum time to wait for the record of this member if the others have theirs. It is short because the cause is
+/// more often a mistake than a delay.
+const OWN_RECORD_LIMIT: Duration = Duration::from_secs(10);
+
+/// Maximum duration of one search.
+const SEARCH_LIMIT: Duration = Duration::from_secs(60);
 
 /// Options for finding members.
 #[derive(Debug, Clone)]
@@ -30,7 +35,7 @@ pub struct Options {
     pub suffix: String,
     /// `--initial-advertise-peer-urls`, with host names or addresses.
     pub advertise_peer_urls: Urls,
-    /// Maximum duration of the whole search.
+    /// The time for which a search is repeated if records or addresses are missing.
     pub limit: Duration,
 }
 
@@ -42,7 +47,7 @@ impl Options {
             domain: domain.to_owned(),
             suffix: String::new(),
             advertise_peer_urls,
-            limit: Duration::from_secs(30),
+            limit: START_LIMIT,
         }
     }
 }
@@ -59,7 +64,8 @@ pub struct Found {
     pub server_name: Option<String>,
 }
 
-/// Finds all members of a new cluster.
+/// Finds all members of a new cluster. Records often appear together with their hosts, so it waits for missing
+/// ones: up to [`Options::limit`], and up to 10 s for the record of this member. One search takes at most 60 s.
 ///
 /// # Errors
 /// [`DnsError`]
@@ -67,7 +73,17 @@ pub struct Found {
 /// etcd `client/pkg/srv/srv.go`, `GetCluster`; `server/embed/config.go`, `GetDNSClusterNames`. Differences:
 /// one counter numbers the entries of both services, and a target without an address is an error.
 pub async fn find_members(options: &Options, resolver: &Resolver) -> Result<Found, DnsError> {
-    let deadline = Instant::now() + options.limit;
+    let begin = Instant::now();
+    let may_pass = |error: &DnsError| match error {
+        DnsError::LocalMissing { mismatch, .. } => mismatch.is_none() && begin.elapsed() < OWN_RECORD_LIMIT,
+        DnsError::Url { .. } => false,
+        _ => true,
+    };
+    wait_for("the DNS records of the cluster", options.limit, may_pass, || search(options, resolver)).await
+}
+
+async fn search(options: &Options, resolver: &Resolver) -> Result<Found, DnsError> {
+    let deadline = Instant::now() + SEARCH_LIMIT;
     let own = own_addresses(options, resolver, deadline).await?;
     let mut search = Search { resolver, deadline, entries: Entries::new(options, own) };
     let mut causes = Vec::new();
@@ -90,24 +106,26 @@ impl Search<'_> {
     /// Adds the entries of one service. The inner error is that of the lookup of its SRV records.
     async fn service(&mut self, service: &str, scheme: &str) -> Result<Result<(), LookupError>, DnsError> {
         let name = record_name(service, &self.entries.options.domain);
-        let targets = match in_time(self.deadline, &name, self.resolver.services(&name)).await? {
+        let targets = match in_time(self.deadline, &name, look_up(&name, self.resolver)).await? {
             Ok(targets) => targets,
             Err(error) => {
                 let discovery_srv = self.entries.options.domain.as_str();
-                info!(service_name = service, discovery_srv, %error, "no SRV records for this service");
+                debug!(service_name = service, discovery_srv, %error, "no SRV records for this service");
                 return Ok(Err(error));
             }
         };
         let (resolver, deadline) = (self.resolver, self.deadline);
         let addresses: Vec<(Target, Vec<SocketAddr>)> = stream::iter(targets)
             .map(|target| async move {
-                let addresses = resolve(&target.host, target.port, resolver, deadline).await?;
-                Ok::<_, ResolveError>((target, addresses))
+                // A target is a full name, so the search list must not change it.
+                let address = Address::new(&format!("{}.", target.host), target.port);
+                let found = in_time(deadline, &target.host, resolver.resolve(&address)).await?;
+                let found = found.map_err(|cause| DnsError::Target { service: service.to_owned(), cause })?;
+                Ok::<_, DnsError>((target, found))
             })
             .buffered(CONCURRENCY)
             .try_collect()
-            .await
-            .map_err(|error| error.of_target(service))?;
+            .await?;
         for (target, addresses) in addresses {
             self.entries.add_target(service, scheme, &target, &addresses);
         }
@@ -196,52 +214,11 @@ async fn own_addresses(
 ) -> Result<Vec<SocketAddr>, DnsError> {
     let mut own = Vec::new();
     for url in options.advertise_peer_urls.iter().filter(|url| !url.scheme().is_unix()) {
-        let port = url.port().unwrap_or_default();
-        own.extend(resolve(url.host(), port, resolver, deadline).await.map_err(ResolveError::of_own)?);
+        let address = Address::of_url(url.host(), url.port().unwrap_or_default());
+        let found = in_time(deadline, url.host(), resolver.resolve(&address)).await?;
+        own.extend(found.map_err(|cause| DnsError::OwnAddress { cause })?);
     }
     Ok(own)
-}
-
-enum ResolveError {
-    Lookup(LookupError),
-    Other(DnsError),
-}
-
-impl ResolveError {
-    fn of_own(self) -> DnsError {
-        match self {
-            Self::Lookup(cause) => DnsError::OwnAddress { cause },
-            Self::Other(error) => error,
-        }
-    }
-
-    fn of_target(self, service: &str) -> DnsError {
-        match self {
-            Self::Lookup(cause) => DnsError::Target { service: service.to_owned(), cause },
-            Self::Other(error) => error,
-        }
-    }
-}
-
-/// Resolves a host. Repeats the lookup after errors that may be temporary.
-async fn resolve(
-    host: &str,
-    port: u16,
-    resolver: &Resolver,
-    deadline: Instant,
-) -> Result<Vec<SocketAddr>, ResolveError> {
-    loop {
-        let cause = match in_time(deadline, host, resolver.sockets(host, port)).await {
-            Ok(Ok(addresses)) => return Ok(addresses),
-            Ok(Err(cause)) => cause,
-            Err(error) => return Err(ResolveError::Other(error)),
-        };
-        if cause.does_not_exist || Instant::now() + RETRY_INTERVAL >= deadline {
-            return Err(ResolveError::Lookup(cause));
-        }
-        warn!(host, error = cause.reason, "failed to resolve a host; asking again");
-        sleep(RETRY_INTERVAL).await;
-    }
 }
 
 async fn in_time<T>(deadline: Instant, name: &str, answer: impl Future<Output = T>) -> Result<T, DnsError> {

@@ -60,7 +60,7 @@ mod protocol;
 pub use client::{Client, Remote};
 pub use encoding::Encoding;
 pub use fair_limit::{FairLimit, Full, Share, User, network};
-pub use listener::{Listener, set_tcp_options};
+pub use listener::Listener;
 pub use long_work::long_work;
 pub use options::{Http2Options, Options, WhenFull};
 pub use priority::lower_priority;

@@ -4,7 +4,7 @@ use std::io;
 use std::os::unix::net::UnixStream as StdUnixStream;
 use std::time::Duration;
 
-use socket2::{SockRef, TcpKeepalive};
+use etcd_net::set_tcp_options;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 use tokio_util::either::Either;
 
@@ -35,7 +35,9 @@ impl Listener {
     pub(crate) async fn accept(&self) -> io::Result<(Socket, Remote)> {
         match self {
             Self::Tcp(listener) => {
-                let (stream, remote) = listener.accept().await?;
+                let (stream, mut remote) = listener.accept().await?;
+                // A port for both families reports IPv4 clients as `::ffff:10.0.1.10`.
+                remote.set_ip(remote.ip().to_canonical());
                 Ok((Either::Left(stream), Remote::Tcp(remote)))
             }
             Self::Unix(listener) => {
@@ -77,25 +79,18 @@ impl Detached {
     }
 }
 
-/// Sets the options that all TCP connections need, incoming and outgoing: small messages are sent at once,
-/// and a connection to a dead host fails.
-///
-/// # Errors
-/// If the system rejects an option.
-/// # Source
-/// etcd `client/pkg/transport/keepalive_listener.go`; Go's `net` package for the interval.
-pub fn set_tcp_options(stream: &TcpStream, write_timeout: Option<Duration>) -> io::Result<()> {
-    // Otherwise a small message waits until an earlier one is acknowledged, for up to 40 ms.
-    stream.set_nodelay(true)?;
-    let keepalive =
-        TcpKeepalive::new().with_time(Duration::from_secs(30)).with_interval(Duration::from_secs(10));
-    let socket = SockRef::from(stream);
-    socket.set_tcp_keepalive(&keepalive)?;
-    // A host without power acknowledges nothing. Without this option, small messages fill the send buffer for
-    // minutes before a write fails.
-    #[cfg(target_os = "linux")]
-    if write_timeout.is_some() {
-        socket.set_tcp_user_timeout(write_timeout)?;
+#[cfg(test)]
+mod tests {
+    use etcd_net::{Address, ListenOptions, listen};
+
+    use super::*;
+
+    /// Limits and certificates depend on the address.
+    #[tokio::test]
+    async fn an_ipv4_client_of_a_port_for_both_families_has_its_ipv4_address() {
+        let listener = listen(&Address::new("0.0.0.0", 0), ListenOptions::default()).await.unwrap();
+        let client = TcpStream::connect(("127.0.0.1", listener.local_addr().unwrap().port())).await.unwrap();
+        let (_, remote) = Listener::from(listener).accept().await.unwrap();
+        assert_eq!(remote, Remote::Tcp(client.local_addr().unwrap()));
     }
-    Ok(())
 }

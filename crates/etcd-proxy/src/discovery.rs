@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use clap::Args;
 use etcd_cli::{Code, Failure, chain};
-use etcd_dns::{Endpoint, Resolver};
+use etcd_dns::Endpoint;
+use etcd_net::{Address, Dialer, Resolver, START_LIMIT, wait_for};
 use etcd_tls::tokio_rustls::TlsConnector;
 use etcd_tls::{Options, Tls};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
@@ -38,7 +38,7 @@ impl Discovery {
     /// be trusted. Without `--insecure-discovery`, an endpoint must have a certificate for the domain.
     ///
     /// # Errors
-    /// If there are no records, or `trusted_ca` cannot be read.
+    /// If there are no records within 30 s, or `trusted_ca` cannot be read.
     pub(crate) async fn find(&self, trusted_ca: Option<&Path>) -> Result<Vec<Endpoint>, Failure> {
         let domain = &self.discovery_srv;
         if domain.is_empty() {
@@ -46,11 +46,12 @@ impl Discovery {
         }
         let failure = |error: &dyn std::error::Error| Failure::new(Code::Error, chain(error));
         let resolver = match self.discovery_srv_nameserver.as_str() {
-            "" => Resolver::system(),
+            "" => Ok(Resolver::system()),
             server => Resolver::at(server).await,
         };
         let resolver = resolver.map_err(|error| failure(&error))?;
-        let found = etcd_dns::find_ranked_endpoints(domain, &self.discovery_srv_name, &resolver);
+        let find = || etcd_dns::find_ranked_endpoints(domain, &self.discovery_srv_name, &resolver);
+        let found = wait_for("the DNS records of the cluster", START_LIMIT, |_| true, find);
         let found = found.await.map_err(|error| failure(&error))?;
         info!(domain, endpoints = ?urls(&found), "discovered cluster from SRV");
         if self.insecure_discovery {
@@ -88,10 +89,13 @@ async fn shake_hands(tls: &Tls, endpoint: &Endpoint) -> Result<(), String> {
         return Err("it is insecure".to_owned());
     }
     let (host, port) = (endpoint.target.host.as_str(), endpoint.target.port);
+    let stream = Dialer::new(HANDSHAKE_TIMEOUT)
+        .dial(&Address::new(host, port))
+        .await
+        .map_err(|error| error.to_string())?;
     let opened = async {
         let config = tls.client_config().map_err(|error| chain(&error))?;
         let name = tls.server_name(host).map_err(|error| chain(&error))?;
-        let stream = TcpStream::connect((host, port)).await.map_err(|error| error.to_string())?;
         let connection = TlsConnector::from(Arc::clone(&config)).connect(name, stream).await;
         connection.map(drop).map_err(|error| error.to_string())
     };

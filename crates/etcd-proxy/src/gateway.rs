@@ -6,7 +6,7 @@ mod forward;
 
 use std::sync::Arc;
 
-use etcd_cli::{Code, Failure};
+use etcd_cli::Failure;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{Duration, sleep};
@@ -14,6 +14,7 @@ use tracing::{info, warn};
 
 use crate::command::notify_ready;
 use crate::limits::max_connections;
+use crate::port::listen;
 use endpoints::{Endpoint, Endpoints};
 pub(crate) use flags::Flags;
 
@@ -27,10 +28,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 pub(crate) async fn run(flags: &Flags, shutdown: impl Future<Output = ()>) -> Result<(), Failure> {
     let endpoints = flags.endpoints().await?;
     flags.check_loop(&endpoints).await?;
-    let listener = TcpListener::bind(&flags.listen_addr)
-        .await
-        .map_err(|error| Failure::new(Code::Error, format!("listen tcp {}: {error}", flags.listen_addr)))?;
-    let addresses: Vec<_> = endpoints.iter().map(|endpoint| endpoint.address.as_str()).collect();
+    let listener = listen(&flags.listen_addr).await?;
+    let addresses: Vec<_> = endpoints.iter().map(|endpoint| endpoint.address.to_string()).collect();
     info!(address = flags.listen_addr, endpoints = ?addresses, "ready to proxy client requests");
     let endpoints = Arc::new(Endpoints::new(endpoints));
     notify_ready();

@@ -27,13 +27,13 @@ use etcd_http::{FairLimit, Options, Routes, Workers, serve};
 use etcd_tls::{Acceptor, Tls, reload_changed_files};
 use futures_util::future::join_all;
 use prometheus_client::registry::Registry;
-use tokio::net::TcpListener;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use crate::command::notify_ready;
 use crate::limits::max_connections;
+use crate::port::listen;
 use address::Address;
 use call::own_headers;
 use cluster::{Cluster, ClusterOptions};
@@ -107,7 +107,7 @@ pub(crate) async fn run(
         } else {
             None
         };
-        let listener = listen(address.authority()).await?;
+        let listener = listen(address.place()).await?;
         info!(address = flags.metrics_addr, "gRPC proxy listening for metrics");
         let (pages, options, drain) = (pages.clone(), options(tls), drain.clone());
         ports.push(tokio::spawn(async move {
@@ -156,11 +156,6 @@ fn cluster_options(flags: &Flags, tls: &Arc<Tls>) -> ClusterOptions {
 
 fn load(options: etcd_tls::Options) -> Result<Arc<Tls>, Failure> {
     Tls::load(options).map_err(|error| flags::error(chain(&error)))
-}
-
-async fn listen(address: &str) -> Result<TcpListener, Failure> {
-    let bound = TcpListener::bind(address).await;
-    bound.map_err(|error| flags::error(format!("listen tcp {address}: {error}")))
 }
 
 /// Owns keys, if this is enabled. Runs until it is dropped.

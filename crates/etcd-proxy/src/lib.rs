@@ -25,5 +25,6 @@ mod discovery;
 mod gateway;
 mod grpc;
 mod limits;
+mod port;
 
 pub use command::{is_command, run};

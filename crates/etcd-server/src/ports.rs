@@ -2,8 +2,9 @@
 
 use etcd_api::Surface;
 use etcd_membership::Urls;
+use etcd_net::ListenOptions;
 
-use crate::listeners::{ClientPort, ListenError, PeerPort, SocketOptions, bind_clients, bind_peers};
+use crate::listeners::{ClientPort, ListenError, PeerPort, bind_clients, bind_peers};
 
 /// The listen URLs, by purpose.
 #[derive(Debug)]
@@ -12,7 +13,7 @@ pub(crate) struct PortSettings {
     pub(crate) clients: Urls,
     pub(crate) http: Urls,
     pub(crate) metrics: Urls,
-    pub(crate) sockets: SocketOptions,
+    pub(crate) sockets: ListenOptions,
 }
 
 /// Open ports that are not served yet.

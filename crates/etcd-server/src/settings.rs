@@ -14,7 +14,6 @@ use etcd_config::{AutoCompaction, Config};
 use crate::disk::DiskSettings;
 use crate::disk::data_dir::DataDir;
 use crate::duties::{CorruptionChecks, DutySettings};
-use crate::listeners::SocketOptions;
 use crate::origin::OriginSettings;
 use crate::peers::{PeerSettings, find_local_address};
 use crate::ports::PortSettings;
@@ -191,7 +190,7 @@ impl Settings {
             clients: listen_client_urls.clone(),
             http: listen_client_http_urls.clone(),
             metrics: listen_metrics_urls.clone(),
-            sockets: SocketOptions { reuse_port: *socket_reuse_port },
+            sockets: etcd_net::ListenOptions { reuse_port: *socket_reuse_port },
         };
         let peers = PeerSettings {
             advertise_urls: initial_advertise_peer_urls.to_strings(),

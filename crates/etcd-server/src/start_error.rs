@@ -22,7 +22,7 @@ pub enum StartError {
     Bootstrap(#[from] BootstrapError),
     /// The name server for DNS discovery cannot be used.
     #[error("error setting up initial cluster: {0}")]
-    NameServer(#[from] etcd_dns::ResolverError),
+    NameServer(#[from] etcd_net::ResolverError),
     /// Only one of the two options is set.
     #[error("--discovery-cert and --discovery-key must both be set")]
     HalfDiscoveryPair,
@@ -108,7 +108,7 @@ impl StartError {
                                    or --auto-tls (--peer-auto-tls), or listen on http URLs"
                     .to_owned()
             }
-            Self::Listen(ListenError::Bind { .. }) => {
+            Self::Listen(ListenError::Tcp(etcd_net::ListenError::Bind { .. })) => {
                 "another process uses this address, or it is not an address of this host; \
                  see --listen-client-urls and --listen-peer-urls"
                     .to_owned()

@@ -5,24 +5,27 @@
 
 mod step;
 
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_api::Tracer as ApiTracer;
 use etcd_config::Tracing;
 use futures_util::future::BoxFuture;
-use http::HeaderMap;
+use http::{HeaderMap, Uri};
+use hyper_util::rt::TokioIo;
 use opentelemetry::context::FutureExt as _;
 use opentelemetry::propagation::{Extractor, TextMapPropagator as _};
 use opentelemetry::trace::{
     Span as _, SpanKind, Status, TraceContextExt as _, Tracer as _, TracerProvider as _,
 };
 use opentelemetry::{Context, KeyValue};
-use opentelemetry_otlp::{ExporterBuildError, SpanExporter, WithExportConfig as _};
+use opentelemetry_otlp::{SpanExporter, WithTonicConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::{Sampler, SdkTracer, SdkTracerProvider};
 use tonic::Code;
+use tonic::transport::Channel;
 use tracing::{info, warn};
 
 pub(crate) use step::Step;
@@ -30,6 +33,9 @@ use step::StepTracer;
 
 /// The maximum time to send the remaining spans when the member stops.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The time limit for a connection to the collector, and for sending a batch.
+const EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The unit of `--distributed-tracing-sampling-rate` is spans per million.
 const MILLION: f64 = 1_000_000.0;
@@ -44,8 +50,21 @@ pub enum TracesError {
         /// The value of the flag.
         address: String,
         /// The reason.
-        source: ExporterBuildError,
+        source: Box<dyn Error + Send + Sync>,
     },
+}
+
+/// Creates an exporter that connects like a gRPC client of Go, whose default port is 443.
+fn exporter(address: &str) -> Result<SpanExporter, Box<dyn Error + Send + Sync>> {
+    let uri: Uri = format!("http://{address}").parse()?;
+    let port = if uri.port().is_some() { "" } else { ":443" };
+    let collector = etcd_net::Endpoint::parse(&format!("{address}{port}"));
+    let connector = tower::service_fn(move |_: Uri| {
+        let collector = collector.clone();
+        async move { collector.route().await?.connect(EXPORT_TIMEOUT).await.map(TokioIo::new) }
+    });
+    let channel = Channel::builder(uri).timeout(EXPORT_TIMEOUT).connect_with_connector_lazy(connector);
+    Ok(SpanExporter::builder().with_tonic().with_channel(channel).build()?)
 }
 
 /// The tracer of a member.
@@ -65,10 +84,7 @@ impl Traces {
         if !enable {
             return Ok(None);
         }
-        let exporter = SpanExporter::builder()
-            .with_tonic()
-            .with_endpoint(format!("http://{address}"))
-            .build()
+        let exporter = exporter(address)
             .map_err(|source| TracesError::Address { address: address.to_owned(), source })?;
         let mut resource = Resource::builder_empty().with_service_name(service_name.clone());
         if !instance_id.is_empty() {

@@ -5,6 +5,7 @@ use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use etcd_membership::{ClusterId, MemberId};
+use etcd_net::Proxy;
 use http::{HeaderMap, Method, Request, Response, StatusCode, header};
 use http_body::Body;
 use http_body_util::{BodyExt as _, Limited};
@@ -65,6 +66,8 @@ type ConnectionTask<B> = Option<Pin<Box<Connection<TokioIo<Socket>, B>>>>;
 pub(crate) struct Exchange<B: Body + 'static> {
     sender: SendRequest<B>,
     connection: ConnectionTask<B>,
+    /// The proxy at the other end and the authority of the peer, if the proxy forwards requests.
+    forwarding: Option<(&'static Proxy, String)>,
 }
 
 impl<B> Exchange<B>
@@ -79,7 +82,8 @@ where
             .handshake(TokioIo::new(socket))
             .await
             .map_err(ExchangeError::Http)?;
-        Ok(Self { sender, connection: Some(Box::pin(connection)) })
+        let forwarding = url.forwarding_proxy().map(|proxy| (proxy, url.authority.clone()));
+        Ok(Self { sender, connection: Some(Box::pin(connection)), forwarding })
     }
 
     /// Returns whether another request can be sent.
@@ -88,8 +92,17 @@ where
     }
 
     /// Sends a request. The caller must read the body of the response with [`Exchange::drive`].
-    pub(crate) async fn send(&mut self, request: Request<B>) -> Result<Response<Incoming>, ExchangeError> {
-        let Self { sender, connection } = self;
+    pub(crate) async fn send(
+        &mut self,
+        mut request: Request<B>,
+    ) -> Result<Response<Incoming>, ExchangeError> {
+        let Self { sender, connection, forwarding } = self;
+        if let Some((proxy, authority)) = forwarding {
+            *request.uri_mut() = format!("http://{authority}{}", request.uri()).parse().unwrap_or_default();
+            request
+                .headers_mut()
+                .extend(proxy.authorization().map(|value| (header::PROXY_AUTHORIZATION, value)));
+        }
         drive(connection, async {
             sender.ready().await?;
             sender.send_request(request).await
@@ -121,7 +134,19 @@ where
     pub(crate) async fn refusal(&mut self, response: Response<Incoming>) -> ExchangeError {
         let (head, body) = response.into_parts();
         match self.read(body, ANSWER_LIMIT).await {
-            Ok(body) => error_from_response(head.status, &head.headers, &body),
+            Ok(body) => match error_from_response(head.status, &head.headers, &body) {
+                // A proxy that denies a request answers 403 too, and that must not stop this member. Only
+                // members send a cluster id.
+                ExchangeError::Removed
+                    if self.forwarding.is_some() && !head.headers.contains_key(CLUSTER_ID) =>
+                {
+                    ExchangeError::Status {
+                        status: head.status,
+                        text: "the proxy refuses the request".to_owned(),
+                    }
+                }
+                error => error,
+            },
             Err(error) => error,
         }
     }

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_http::layer::{Layered, WriteTimeout};
+use etcd_net::{Address, Dialer, Proxy};
 use etcd_tls::tokio_rustls::TlsConnector;
 use etcd_tls::tokio_rustls::client::TlsStream;
 use etcd_tls::{LoadError, Tls};
-use tokio::io::BufReader;
-use tokio::net::{TcpSocket, TcpStream, UnixStream, lookup_host};
+use tokio::io::{AsyncRead, AsyncWrite, BufReader};
+use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
 use tokio_util::either::Either;
 
@@ -58,53 +59,68 @@ impl Connector {
             None if url.tls => return Err(DialError::NoTls { url: url.to_string() }),
             _ => None,
         };
-        let stream = timeout(self.dial_timeout, self.dial(url))
-            .await
-            .map_err(|_| DialError::Timeout)?
-            .map_err(DialError::Io)?;
+        let stream = self.dial(url).await?;
         let stream = match tls {
             None => Stream::Left(stream),
-            Some(tls) => Stream::Right(Box::new(secure(tls, url, stream).await?)),
+            Some(tls) => Stream::Right(Box::new(secure(tls, &url.address, stream).await?)),
         };
         Ok(Layered::new(stream, WriteTimeout::new(Some(self.write_timeout))))
     }
 
-    async fn dial(&self, url: &PeerUrl) -> io::Result<Plain> {
-        if let Some(path) = &url.socket {
-            return UnixStream::connect(path).await.map(Either::Right);
-        }
-        let stream = self.dial_tcp(&url.host, url.port).await?;
-        etcd_http::set_tcp_options(&stream, Some(self.write_timeout))?;
-        Ok(Either::Left(stream))
+    async fn dial(&self, url: &PeerUrl) -> Result<Plain, DialError> {
+        let plain = match (&url.socket, url.proxy) {
+            (Some(path), _) => {
+                UnixStream::connect(path).await.map(|stream| Either::Right(Either::Left(stream)))
+            }
+            (None, None) => self.dialer().dial(&url.address).await.map(Either::Left),
+            (None, Some(proxy)) => Box::pin(self.dial_proxy(proxy, url)).await,
+        };
+        plain.map_err(|error| match error.kind() {
+            io::ErrorKind::TimedOut => DialError::Timeout,
+            _ => DialError::Io(error),
+        })
     }
 
-    async fn dial_tcp(&self, host: &str, port: u16) -> io::Result<TcpStream> {
-        let Some(local) = self.local_address else { return TcpStream::connect((host, port)).await };
-        let mut last = None;
-        for address in lookup_host((host, port)).await?.filter(|peer| peer.is_ipv4() == local.is_ipv4()) {
-            let socket = if local.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
-            socket.bind((local, 0).into())?;
-            match socket.connect(address).await {
-                Ok(stream) => return Ok(stream),
-                Err(error) => last = Some(error),
-            }
-        }
-        let no_address = || io::Error::other(format!("no address can be reached from {local}"));
-        Err(last.unwrap_or_else(no_address))
+    /// # Source
+    /// Go `net/http/transport.go`, `dialConn`: a proxy with TLS is verified like a peer.
+    async fn dial_proxy(&self, proxy: &Proxy, url: &PeerUrl) -> io::Result<Plain> {
+        let failure = |error: DialError| proxy.failure(&io::Error::other(error));
+        let stream = self.dialer().dial(proxy.address()).await.map_err(|error| proxy.failure(&error))?;
+        let stream = if proxy.is_tls() {
+            let tls = self
+                .tls
+                .as_ref()
+                .ok_or_else(|| failure(DialError::NoTls { url: proxy.address().to_string() }))?;
+            Either::Right(Either::Right(Box::new(
+                secure(tls, proxy.address(), stream).await.map_err(failure)?,
+            )))
+        } else {
+            Either::Left(stream)
+        };
+        if url.forwarding_proxy().is_some() { Ok(stream) } else { proxy.tunnel(stream, &url.address).await }
+    }
+
+    const fn dialer(&self) -> Dialer {
+        let Self { dial_timeout, local_address, write_timeout, .. } = *self;
+        Dialer { timeout: dial_timeout, local_address, write_timeout: Some(write_timeout) }
     }
 }
 
 /// A connection to a peer. Its writes fail if the peer accepts no data for some time.
 pub(crate) type Socket = Layered<Stream, WriteTimeout>;
 
-/// A TCP connection (left) or a Unix socket (right).
-type Plain = Either<TcpStream, UnixStream>;
+/// A TCP connection, a Unix socket, or a TLS connection to a proxy.
+type Plain = Either<TcpStream, Either<UnixStream, Box<TlsStream<BufReader<TcpStream>>>>>;
 
 /// A plain connection (left) or one with TLS (right).
 type Stream = Either<Plain, Box<TlsStream<BufReader<Plain>>>>;
 
-async fn secure(tls: &Tls, url: &PeerUrl, stream: Plain) -> Result<TlsStream<BufReader<Plain>>, DialError> {
-    let name = tls.server_name(&url.host).map_err(DialError::Tls)?;
+async fn secure<S: AsyncRead + AsyncWrite + Unpin>(
+    tls: &Tls,
+    server: &Address,
+    stream: S,
+) -> Result<TlsStream<BufReader<S>>, DialError> {
+    let name = tls.server_name(server.server_name()).map_err(DialError::Tls)?;
     let connector = TlsConnector::from(tls.client_config().map_err(DialError::Tls)?);
     let stream = BufReader::with_capacity(TLS_READ_SIZE, stream);
     match timeout(HANDSHAKE, connector.connect(name, stream)).await {
@@ -126,29 +142,5 @@ pub(crate) fn describe_error(error: &io::Error) -> String {
         Kind::HostUnreachable => "no route to host".to_owned(),
         Kind::NetworkUnreachable => "network is unreachable".to_owned(),
         _ => error.to_string(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::net::TcpListener;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn connections_come_from_the_local_address() -> Result<(), Box<dyn std::error::Error>> {
-        let listener = TcpListener::bind("127.0.0.1:0").await?;
-        let port = listener.local_addr()?.port();
-        let connector = |local: &str| Connector {
-            tls: None,
-            local_address: local.parse().ok(),
-            dial_timeout: Duration::from_secs(10),
-            write_timeout: Duration::from_secs(10),
-        };
-        let _socket = connector("127.0.0.2").dial_tcp("localhost", port).await?;
-        assert_eq!(listener.accept().await?.1.ip().to_string(), "127.0.0.2");
-        let refused = connector("::1").dial_tcp("127.0.0.1", port).await.err();
-        assert!(refused.is_some_and(|error| error.to_string().contains("from ::1")));
-        Ok(())
     }
 }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use etcd_membership::Url;
+use etcd_net::{Address, Proxies, Proxy};
 use http::Uri;
 use http::uri::Scheme;
 use parking_lot::Mutex;
@@ -30,10 +31,10 @@ pub(crate) struct PeerUrl {
     pub(crate) tls: bool,
     /// The path of a Unix socket. `None` for TCP.
     pub(crate) socket: Option<PathBuf>,
-    /// The host, without the brackets of an IPv6 address. For a Unix socket, only the name in the certificate.
-    pub(crate) host: String,
-    /// 0 for a Unix socket.
-    pub(crate) port: u16,
+    /// Host and port. For a Unix socket, only the name in the certificate.
+    pub(crate) address: Address,
+    /// The proxy that the environment has for this URL.
+    pub(crate) proxy: Option<&'static Proxy>,
     /// The value of the `Host` header.
     pub(crate) authority: String,
 }
@@ -56,13 +57,14 @@ impl PeerUrl {
         if host.is_empty() || authority.as_str().contains('@') {
             return Err(bad());
         }
+        let address = Address::of_url(host, port);
         Ok(Self {
             text: text.trim_end_matches('/').to_owned(),
             tls,
             socket: None,
-            host: host.to_owned(),
-            port,
-            authority: authority.as_str().to_owned(),
+            proxy: Proxies::of_environment().for_http(&address, tls),
+            authority: address.authority(),
+            address,
         })
     }
 
@@ -77,8 +79,8 @@ impl PeerUrl {
             text: text.to_owned(),
             tls: url.scheme().is_tls(),
             socket: Some(socket),
-            host: host.to_owned(),
-            port: 0,
+            address: Address::new(host, 0),
+            proxy: None,
             authority: LOCALHOST.to_owned(),
         })
     }
@@ -88,6 +90,11 @@ impl PeerUrl {
             return Err(UrlError::None);
         }
         urls.iter().map(|url| Self::parse(url)).collect()
+    }
+
+    /// Returns the proxy if it gets the requests themselves, and not a tunnel.
+    pub(crate) fn forwarding_proxy(&self) -> Option<&'static Proxy> {
+        self.proxy.filter(|proxy| !self.tls && proxy.forwards_requests())
     }
 
     pub(crate) fn as_str(&self) -> &str {

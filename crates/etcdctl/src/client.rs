@@ -7,7 +7,6 @@
 mod call;
 mod certificate;
 mod connect;
-mod endpoint;
 mod error;
 mod keep_alive;
 mod settings;
@@ -15,8 +14,8 @@ mod table;
 mod watch;
 mod web;
 
-pub use endpoint::Endpoint;
 pub use error::CallError;
+pub use etcd_net::Endpoint;
 pub use settings::{Settings, Tls, User};
 pub use table::{Call, calls};
 

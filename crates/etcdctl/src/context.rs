@@ -126,7 +126,7 @@ impl Context {
             return Ok(Vec::new());
         }
         let error = |error: &dyn std::error::Error| Failure::new(Code::Error, error);
-        let resolver = etcd_dns::Resolver::system().map_err(|e| error(&e))?;
+        let resolver = etcd_net::Resolver::system();
         let mut found = etcd_dns::find_endpoints(domain, name, &resolver).await.map_err(|e| error(&e))?;
         if !insecure_discovery {
             let (plain, secure) = found.into_iter().partition(|url| url.starts_with("http://"));

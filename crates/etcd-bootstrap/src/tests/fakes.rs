@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Mutex;
+use std::time::Duration;
 
 use etcd_membership::{Cluster, ClusterId, ClusterVersion, Member};
+use tokio::time::Instant;
 
 use crate::{HostResolver, MemberVersions, PeerProbe, ProbeError};
 
@@ -16,6 +18,7 @@ pub(crate) struct Peers {
     silent: Vec<String>,
     version: Option<ClusterVersion>,
     downgrading: bool,
+    reachable_at: Option<Instant>,
     pub(crate) requests: Mutex<Vec<String>>,
 }
 
@@ -43,6 +46,11 @@ impl Peers {
         self
     }
 
+    /// Lets all requests fail for this time.
+    pub(crate) fn after(self, delay: Duration) -> Self {
+        Self { reachable_at: Some(Instant::now() + delay), ..self }
+    }
+
     /// Adds a URL that accepts requests but never answers.
     pub(crate) fn silent(mut self, url: &str) -> Self {
         self.silent.push(url.to_owned());
@@ -51,6 +59,9 @@ impl Peers {
 
     async fn ask(&self, url: &str) -> Result<&(ClusterId, Vec<Member>), ProbeError> {
         self.requests.lock().unwrap().push(url.to_owned());
+        if self.reachable_at.is_some_and(|at| Instant::now() < at) {
+            return Err("no such host".into());
+        }
         if self.silent.iter().any(|silent| silent == url) {
             std::future::pending::<()>().await;
         }

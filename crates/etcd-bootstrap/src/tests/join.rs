@@ -1,5 +1,7 @@
 //! Joining a cluster.
 
+use std::time::Duration;
+
 use etcd_membership::{Change, Cluster, ClusterId, ClusterVersion, Member, MemberId, UrlsMap, Version};
 use tokio::time::Instant;
 
@@ -44,6 +46,14 @@ async fn an_added_member_joins_with_its_assigned_id() {
     assert_eq!(joined.local_id, MemberId::new(4));
 }
 
+/// etcd 3.7.1 ends at once, also if a name resolves a moment later.
+#[tokio::test(start_paused = true)]
+async fn joining_waits_for_a_member() {
+    let peers = Peers::of(&running(Some("http://127.0.1.13:2380"))).after(Duration::from_secs(20));
+    let joined = resolve(&joining("infra3", FOUR), &peers, &Names::default()).await.unwrap();
+    assert_eq!(joined.local_id, MemberId::new(4));
+}
+
 #[tokio::test(start_paused = true)]
 async fn joining_fails_if_no_member_answers() {
     let nobody = "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs";
@@ -54,7 +64,7 @@ async fn joining_fails_if_no_member_answers() {
     let begin = Instant::now();
     let silent = Peers::default().silent("http://127.0.1.10:2380");
     assert_eq!(refuse(&joining("infra3", FOUR), &silent).await, nobody);
-    assert_eq!(begin.elapsed().as_secs(), 10);
+    assert_eq!(begin.elapsed().as_secs(), 32, "three attempts of 10 s begin within 30 s");
     let empty = Peers::default().answer("http://127.0.1.11:2380", ClusterId::new(1), Vec::new());
     assert_eq!(
         refuse(&joining("infra3", FOUR), &empty).await,

@@ -3,6 +3,8 @@
 use std::error::Error as _;
 use std::time::Duration;
 
+use etcd_net::{Address, Resolver};
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{CONTENT_TYPE, LOCATION};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, Proxy, Response, StatusCode};
@@ -141,6 +143,18 @@ impl Http {
     }
 }
 
+/// Lets the HTTP client resolve names like all other parts of a member.
+struct Names;
+
+impl Resolve for Names {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move {
+            let found = Resolver::system().resolve(&Address::new(name.as_str(), 0)).await?;
+            Ok(Box::new(found.into_iter()) as Addrs)
+        })
+    }
+}
+
 enum ClientError {
     Proxy(String),
     Other(String),
@@ -154,6 +168,8 @@ fn client(options: &V2Options) -> Result<Client, ClientError> {
     let mut builder = Client::builder()
         .tls_backend_preconfigured(tls)
         .redirect(Policy::none())
+        .dns_resolver(Names)
+        // etcd 3.5 only uses --discovery-proxy here, and not the proxy of the environment.
         .no_proxy()
         .user_agent(concat!("etcd-discovery/", env!("CARGO_PKG_VERSION")));
     let proxy = options.proxy.expose();

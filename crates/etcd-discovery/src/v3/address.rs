@@ -2,51 +2,42 @@
 
 use std::fmt;
 
+use etcd_net::Endpoint;
+
 use crate::error::DiscoveryError;
 
 /// The address of one endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Address {
-    /// Host name or address; an IPv6 address has no brackets.
-    pub(super) host: String,
-    pub(super) port: u16,
+    pub(super) endpoint: Endpoint,
     pub(super) tls: bool,
 }
 
 impl Address {
-    /// Parses `host:port`, `http://host:port` or `https://host:port`. Without a scheme, TLS is used if it is
-    /// configured.
+    /// Parses an [`Endpoint`]. If its scheme does not decide, TLS is used if it is configured.
     pub(super) fn parse(text: &str, has_tls: bool) -> Result<Self, DiscoveryError> {
         let invalid =
             |reason: &str| DiscoveryError::InvalidUrl { url: text.to_owned(), reason: reason.to_owned() };
-        let (tls, rest) = match text.split_once("://") {
-            None => (has_tls, text),
-            Some(("http", rest)) => (false, rest),
-            Some(("https", rest)) => (true, rest),
-            Some(_) => return Err(invalid("the scheme must be http or https")),
-        };
+        let endpoint = Endpoint::parse(text);
+        if let Some(address) = endpoint.tcp() {
+            let address =
+                address.map_err(|_| invalid("it is not host:port, or a URL of http, https or unix"))?;
+            if address.port() == 0 {
+                return Err(invalid("it has no port"));
+            }
+        }
+        let tls = endpoint.tls().unwrap_or(has_tls);
         if tls && !has_tls {
             return Err(invalid("there are no certificates to trust for https"));
         }
-        let (host, port) =
-            rest.trim_end_matches('/').rsplit_once(':').ok_or_else(|| invalid("it is not host:port"))?;
-        let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
-        let port = port.parse().map_err(|_| invalid("its port is not a number"))?;
-        if host.is_empty() || host.contains(['/', '@', ' ']) {
-            return Err(invalid("it is not host:port"));
-        }
-        Ok(Self { host: host.to_owned(), port, tls })
+        Ok(Self { endpoint, tls })
     }
 }
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let scheme = if self.tls { "https" } else { "http" };
-        if self.host.contains(':') {
-            write!(f, "{scheme}://[{}]:{}", self.host, self.port)
-        } else {
-            write!(f, "{scheme}://{}:{}", self.host, self.port)
-        }
+        let scheme = if self.endpoint.tcp().is_some() { "http" } else { "unix" };
+        write!(f, "{scheme}{}://{}", if self.tls { "s" } else { "" }, self.endpoint.address())
     }
 }
 
@@ -60,12 +51,13 @@ mod tests {
             ("10.0.1.5:2379", false, "http://10.0.1.5:2379"),
             ("10.0.1.5:2379", true, "https://10.0.1.5:2379"),
             ("http://etcd.example.com:2379/", true, "http://etcd.example.com:2379"),
+            (":2379", false, "http://:2379"),
+            ("unix:///run/etcd.sock", false, "unix:///run/etcd.sock"),
             ("https://[::1]:2379", true, "https://[::1]:2379"),
         ] {
             assert_eq!(Address::parse(text, has_tls).unwrap().to_string(), shown);
         }
-        for text in ["", "host", "host:", ":2379", "host:99999", "ftp://host:1", "https://host:1", "u:p@h:1"]
-        {
+        for text in ["", "host", "host:", "host:99999", "ftp://host:1", "https://host:1", "u:p@h:1"] {
             let error = Address::parse(text, false).unwrap_err();
             assert!(matches!(error, DiscoveryError::InvalidUrl { .. }), "{text}: {error:?}");
         }

@@ -4,10 +4,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use etcd_net::Route;
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint, Uri};
@@ -23,10 +23,10 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 /// Connects to an endpoint. The error is a short reason.
 pub(super) async fn connect(address: &Address, options: &V3Options) -> Result<Channel, String> {
-    let port = address.port;
+    let route = address.endpoint.route().await.map_err(|error| reason(&error))?;
     // tonic sees a plain HTTP/2 connection; the connector below adds TLS.
-    let host = if address.host.contains(':') { format!("[{}]", address.host) } else { address.host.clone() };
-    let endpoint = Endpoint::from_shared(format!("http://{host}:{port}")).map_err(|error| reason(&error))?;
+    let uri = format!("http://{}", address.endpoint.authority());
+    let endpoint = Endpoint::from_shared(uri).map_err(|error| reason(&error))?;
     let endpoint = endpoint
         .connect_timeout(options.dial_timeout)
         .http2_keep_alive_interval(options.keepalive_time.max(MIN_KEEPALIVE))
@@ -36,8 +36,8 @@ pub(super) async fn connect(address: &Address, options: &V3Options) -> Result<Ch
         tls.alpn_protocols = vec![b"h2".to_vec()];
         Arc::new(tls)
     });
-    let host = address.host.clone();
-    let connector = tower::service_fn(move |_: Uri| dial(host.clone(), port, tls.clone()));
+    let (host, limit) = (address.endpoint.server_name().to_owned(), options.dial_timeout);
+    let connector = tower::service_fn(move |_: Uri| dial(route.clone(), limit, host.clone(), tls.clone()));
     match timeout(options.dial_timeout, endpoint.connect_with_connector(connector)).await {
         Ok(outcome) => outcome.map_err(|error| reason(&error)),
         Err(_) => Err("i/o timeout".to_owned()),
@@ -45,12 +45,12 @@ pub(super) async fn connect(address: &Address, options: &V3Options) -> Result<Ch
 }
 
 async fn dial(
+    route: Route,
+    limit: Duration,
     host: String,
-    port: u16,
     tls: Option<Arc<rustls::ClientConfig>>,
 ) -> io::Result<TokioIo<Box<dyn Stream>>> {
-    let stream = TcpStream::connect((host.as_str(), port)).await?;
-    stream.set_nodelay(true)?;
+    let stream = route.connect(limit).await?;
     let Some(tls) = tls else { return Ok(TokioIo::new(Box::new(stream))) };
     let name = ServerName::try_from(host).map_err(io::Error::other)?;
     let stream = TlsConnector::from(tls).connect(name, stream).await?;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use etcd_dns::{DnsError, Resolver, find_members};
+use etcd_dns::{DnsError, find_members};
+use etcd_net::Resolver;
 use tokio::net::UdpSocket;
 
 use crate::options;
@@ -44,15 +45,23 @@ async fn servers_that_return_errors() {
     assert!(error.contains("server misbehaving"), "{error}");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn servers_that_do_not_answer_or_send_garbage() {
     for answer in [None, Some(vec![0xff; 600]), Some(Vec::new())] {
-        let resolver = server(move |_| answer.clone()).await;
-        let mut options = options("infra0", "http://127.0.1.10:2380");
-        options.limit = Duration::from_secs(1);
-        let error = find_members(&options, &resolver).await.unwrap_err();
-        assert!(matches!(error, DnsError::Timeout { .. } | DnsError::NothingFound { .. }), "{error:?}");
+        let error = error_of(&server(move |_| answer.clone()).await).await.to_string();
+        assert!(error.ends_with("i/o timeout"), "{error}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_search_is_repeated_until_its_limit() {
+    let resolver = server(|packet| Some(with_code(packet, 3))).await;
+    let mut options = options("infra0", "http://127.0.1.10:2380");
+    options.limit = Duration::from_secs(300);
+    let begin = tokio::time::Instant::now();
+    let error = find_members(&options, &resolver).await.unwrap_err();
+    assert!(matches!(error, DnsError::NothingFound { .. }), "{error:?}");
+    assert!((299..=360).contains(&begin.elapsed().as_secs()), "{:?}", begin.elapsed());
 }
 
 /// The UDP answer is truncated, and the server does not listen on TCP.
@@ -64,9 +73,7 @@ async fn truncated_answers_without_tcp() {
         Some(answer)
     })
     .await;
-    let mut options = options("infra0", "http://127.0.1.10:2380");
-    options.limit = Duration::from_secs(10);
-    let error = find_members(&options, &resolver).await.unwrap_err();
+    let error = error_of(&resolver).await;
     assert!(matches!(error, DnsError::NothingFound { .. } | DnsError::Timeout { .. }), "{error:?}");
 }
 

@@ -6,8 +6,10 @@ mod hostile;
 mod zones;
 
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
-use etcd_dns::{DnsError, Found, Options, Resolver, find_members};
+use etcd_dns::{DnsError, Found, Options, find_members};
+use etcd_net::Resolver;
 use etcd_testkit::{DnsServer, Zone};
 
 /// The hosts of etcd's clustering guide, on loopback addresses.
@@ -25,8 +27,11 @@ pub(crate) fn guide(service: &str) -> Zone {
     (0..3).fold(hosts(), |zone, n| zone.service(service, &host(n), 2380))
 }
 
+/// Returns options for one search, without waiting.
 pub(crate) fn options(name: &str, advertised: &str) -> Options {
-    Options::new(name, "example.com", advertised.parse().unwrap())
+    let mut options = Options::new(name, "example.com", advertised.parse().unwrap());
+    options.limit = Duration::ZERO;
+    options
 }
 
 pub(crate) async fn search(zone: &Zone, options: &Options) -> Result<Found, DnsError> {

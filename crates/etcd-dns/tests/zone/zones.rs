@@ -2,8 +2,9 @@
 
 use std::net::Ipv4Addr;
 
-use etcd_dns::{Options, Resolver, find_endpoints};
+use etcd_dns::find_endpoints;
 use etcd_membership::Cluster;
+use etcd_net::Resolver;
 use etcd_testkit::{DnsServer, Zone};
 
 use crate::{guide, host, hosts, options, search};
@@ -96,6 +97,20 @@ async fn a_target_without_an_address() {
     assert_eq!(error.unwrap_err().to_string(), "lookup nohost.example.com: no such host");
 }
 
+/// Docker names its networks like this, and Go 1.26's `net.LookupSRV` accepts them.
+#[tokio::test]
+async fn underscores_in_the_domain_and_in_targets() {
+    let target = "kv_0.my_net.example";
+    let zone =
+        Zone::new("my_net.example").address(target, Ipv4Addr::LOCALHOST).service("etcd-server", target, 2380);
+    let mut options = options("kv0", "http://127.0.0.1:2380");
+    options.domain = "my_net.example".to_owned();
+    assert_eq!(
+        search(&zone, &options).await.unwrap().members.to_string(),
+        "kv0=http://kv_0.my_net.example:2380"
+    );
+}
+
 /// The answer does not fit into a UDP packet.
 #[tokio::test]
 async fn a_thousand_records() {
@@ -112,7 +127,8 @@ async fn more_records_than_allowed() {
         let zone = Zone::new("e.x").address("a.e.x", Ipv4Addr::new(127, 0, 1, 10));
         (0..records).fold(zone, |zone, n| zone.service("etcd-server", "a.e.x", 2380 + n))
     };
-    let options = Options::new("infra0", "e.x", "http://127.0.1.10:2380".parse().unwrap());
+    let mut options = options("infra0", "http://127.0.1.10:2380");
+    options.domain = "e.x".to_owned();
     assert_eq!(search(&zone(1024), &options).await.unwrap().members.len(), 1024);
     assert_eq!(
         search(&zone(1025), &options).await.unwrap_err().to_string(),

@@ -3,9 +3,10 @@
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use etcd_net::{Address, Dialer};
 use tokio::io;
 use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 use tracing::{info, warn};
 
 /// The time limit for one attempt to connect.
@@ -18,14 +19,14 @@ const SHARE: u32 = 100;
 #[derive(Debug)]
 pub(super) struct Endpoint {
     /// Host and port.
-    pub(super) address: String,
+    pub(super) address: Address,
     priority: u16,
     weight: u16,
     has_failed: AtomicBool,
 }
 
 impl Endpoint {
-    pub(super) const fn new(address: String, priority: u16, weight: u16) -> Self {
+    pub(super) const fn new(address: Address, priority: u16, weight: u16) -> Self {
         Self { address, priority, weight, has_failed: AtomicBool::new(false) }
     }
 
@@ -34,10 +35,7 @@ impl Endpoint {
     }
 
     async fn connect(&self) -> io::Result<TcpStream> {
-        match timeout(CONNECT_TIMEOUT, TcpStream::connect(&self.address)).await {
-            Ok(connected) => connected,
-            Err(_) => Err(io::ErrorKind::TimedOut.into()),
-        }
+        Dialer::new(CONNECT_TIMEOUT).dial(&self.address).await
     }
 }
 
@@ -71,13 +69,13 @@ impl Endpoints {
             match endpoint.connect().await {
                 Ok(stream) => {
                     if endpoint.has_failed.swap(false, Ordering::Relaxed) {
-                        info!(address = endpoint.address, "activated");
+                        info!(address = %endpoint.address, "activated");
                     }
                     return Some(stream);
                 }
                 Err(error) => {
                     if !endpoint.has_failed.swap(true, Ordering::Relaxed) {
-                        warn!(address = endpoint.address, %error, "deactivated endpoint");
+                        warn!(address = %endpoint.address, %error, "deactivated endpoint");
                     }
                 }
             }
@@ -112,11 +110,11 @@ impl Endpoints {
                 match endpoint.connect().await {
                     Ok(_) => {
                         endpoint.has_failed.store(false, Ordering::Relaxed);
-                        info!(address = endpoint.address, "activated");
+                        info!(address = %endpoint.address, "activated");
                     }
                     Err(error) => {
                         let text = "failed to activate endpoint (stay inactive for another interval)";
-                        warn!(address = endpoint.address, %error, "{text}");
+                        warn!(address = %endpoint.address, %error, "{text}");
                     }
                 }
             }
@@ -129,7 +127,8 @@ mod tests {
     use super::*;
 
     fn endpoints(ranks: &[(u16, u16)]) -> Endpoints {
-        let endpoint = |(priority, weight): &(u16, u16)| Endpoint::new(String::new(), *priority, *weight);
+        let endpoint =
+            |(priority, weight): &(u16, u16)| Endpoint::new(Address::new("", 0), *priority, *weight);
         Endpoints::new(ranks.iter().map(endpoint).collect())
     }
 

@@ -1,12 +1,12 @@
 //! The flags of `etcd gateway start`.
 
-use std::net::IpAddr;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
 use etcd_cli::{Code, Failure, go};
-use tokio::net::lookup_host;
+use etcd_net::{Address, Resolver};
 
 use super::Endpoint;
 use crate::discovery::Discovery;
@@ -47,7 +47,7 @@ impl Flags {
         }
         let found = found.into_iter().map(|found| {
             let target = found.target;
-            Endpoint::new(format!("{}:{}", target.host, target.port), target.priority, target.weight)
+            Endpoint::new(Address::new(&target.host, target.port), target.priority, target.weight)
         });
         Ok(found.collect())
     }
@@ -55,26 +55,19 @@ impl Flags {
     /// Checks that no endpoint is the gateway itself.
     ///
     /// # Errors
-    /// If one is, or if a name cannot be resolved.
+    /// If one is, or if a name cannot be resolved within 30 s.
     pub(super) async fn check_loop(&self, endpoints: &[Endpoint]) -> Result<(), Failure> {
         let own = &self.listen_addr;
-        let Some((host, port)) = split(own) else {
+        let Ok(address) = own.parse::<Address>() else {
             return Err(error(format!("failed to validate listen address: {own}")));
         };
-        let resolve = |address: String, problem: &'static str, name: String| async move {
-            let found = lookup_host(address).await.map_err(|_| error(format!("{problem}: {name}")))?;
-            Ok::<Vec<IpAddr>, Failure>(found.map(|address| address.ip()).collect())
-        };
-        let own_ips = resolve(own.clone(), "failed to resolve listen host", host.to_owned()).await?;
-        for endpoint in endpoints {
-            let address = &endpoint.address;
-            let Some((host, endpoint_port)) = split(address) else { continue };
-            let ips = resolve(address.clone(), "failed to resolve endpoint host", host.to_owned()).await?;
-            if endpoint_port == port
-                && let Some(ip) = ips.iter().find(|ip| own_ips.contains(ip))
+        let own_addresses = resolve(&address, "listen").await?;
+        for Endpoint { address, .. } in endpoints {
+            if let Some(found) =
+                resolve(address, "endpoint").await?.iter().find(|found| own_addresses.contains(found))
             {
                 return Err(error(format!(
-                    "SRV or endpoint ({address}->{ip}:{port}) should not resolve to the gateway listen addr ({own})"
+                    "SRV or endpoint ({address}->{found}) should not resolve to the gateway listen addr ({own})"
                 )));
             }
         }
@@ -82,21 +75,20 @@ impl Flags {
     }
 }
 
-/// Parses `host:port` or a URL.
-fn endpoint(text: &str) -> Result<Endpoint, Failure> {
-    let address = text.split_once("://").map_or(text, |(_, rest)| rest);
-    let address = address.split('/').next().unwrap_or_default();
-    match split(address) {
-        Some(_) => Ok(Endpoint::new(address.to_owned(), 0, 0)),
-        None => Err(error(format!("error parsing endpoint {text:?}"))),
-    }
+async fn resolve(address: &Address, role: &str) -> Result<Vec<SocketAddr>, Failure> {
+    let found = Resolver::system().wait_for(address).await;
+    found.map_err(|cause| {
+        error(format!("failed to resolve {role} host: {} ({})", address.host(), cause.reason))
+    })
 }
 
-/// Splits an address into host and port.
-fn split(address: &str) -> Option<(&str, u16)> {
-    let (host, port) = address.rsplit_once(':')?;
-    let is_whole = !host.contains(':') || (host.starts_with('[') && host.ends_with(']'));
-    Some((host, port.parse().ok()?)).filter(|_| is_whole)
+/// Parses `host:port` or a URL. Its scheme does not matter.
+fn endpoint(text: &str) -> Result<Endpoint, Failure> {
+    let url = format!("http://{}", text.split_once("://").map_or(text, |(_, rest)| rest));
+    match etcd_net::Endpoint::parse(&url).tcp() {
+        Some(Ok(address)) => Ok(Endpoint::new(address, 0, 0)),
+        _ => Err(error(format!("error parsing endpoint {text:?}"))),
+    }
 }
 
 fn error(text: String) -> Failure {
@@ -119,7 +111,7 @@ mod tests {
             ("infra0:client", None),
             ("", None),
         ] {
-            let parsed = endpoint(text).ok().map(|endpoint| endpoint.address);
+            let parsed = endpoint(text).ok().map(|endpoint| endpoint.address.to_string());
             assert_eq!(parsed.as_deref(), expected, "{text}");
         }
     }

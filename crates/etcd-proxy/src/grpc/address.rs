@@ -3,40 +3,44 @@
 use std::fmt;
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
-use etcd_http::set_tcp_options;
+use etcd_net::{Endpoint, Route};
 use etcd_tls::Tls;
 use etcd_tls::tokio_rustls::TlsConnector;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpStream, UnixStream};
+
+/// The time limit for a connection to a member, after the lookup.
+pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A plain or TLS connection.
 pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
-/// An endpoint in the syntax of `--endpoints`: `host:port`, `http://…`, `https://…`, `unix://…` or `unixs://…`.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// An endpoint of `--endpoints`, and whether it uses TLS.
+#[derive(Debug, Clone)]
 pub(super) struct Address {
-    /// `host:port`, or the path of a socket.
-    place: String,
-    is_socket: bool,
+    endpoint: Endpoint,
+    /// Each call needs it.
+    authority: String,
     is_tls: bool,
 }
 
 impl Address {
     /// Parses an endpoint. An invalid address leads to an error when it is used.
     pub(super) fn parse(text: &str, is_tls_default: bool) -> Self {
-        let text = text.trim();
-        let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
-        let host = || rest.split('/').next().unwrap_or_default().to_owned();
-        let (place, is_socket, is_tls) = match scheme {
-            "unix" => (rest.to_owned(), true, false),
-            "unixs" => (rest.to_owned(), true, true),
-            "http" => (host(), false, false),
-            "https" => (host(), false, true),
-            _ => (host(), false, is_tls_default),
-        };
-        Self { place, is_socket, is_tls }
+        let endpoint = Endpoint::parse(text);
+        Self { authority: endpoint.authority(), is_tls: endpoint.tls().unwrap_or(is_tls_default), endpoint }
+    }
+
+    /// Returns `host:port`, or the path of a socket.
+    pub(super) fn place(&self) -> &str {
+        self.endpoint.address()
+    }
+
+    /// Resolves the endpoint or its proxy.
+    pub(super) async fn route(&self) -> io::Result<Route> {
+        self.endpoint.route().await
     }
 
     pub(super) const fn scheme(&self) -> &'static str {
@@ -45,41 +49,40 @@ impl Address {
 
     /// Returns the value for the `Host` header.
     pub(super) fn authority(&self) -> &str {
-        if self.is_socket { "localhost" } else { &self.place }
+        &self.authority
     }
 
     /// Opens a connection for `protocol`.
     ///
     /// # Errors
     /// If the connection or the TLS handshake fails.
-    pub(super) async fn dial(&self, tls: &Tls, protocol: &[u8]) -> io::Result<Box<dyn Stream>> {
-        let stream: Box<dyn Stream> = if self.is_socket {
-            Box::new(UnixStream::connect(&self.place).await?)
-        } else {
-            let stream = TcpStream::connect(&self.place).await?;
-            set_tcp_options(&stream, None)?;
-            Box::new(stream)
-        };
+    pub(super) async fn dial(
+        &self,
+        route: &Route,
+        tls: &Tls,
+        protocol: &[u8],
+    ) -> io::Result<Box<dyn Stream>> {
+        let stream = route.connect(CONNECT_TIMEOUT).await?;
         if !self.is_tls {
-            return Ok(stream);
+            return Ok(Box::new(stream));
         }
         let mut config = Arc::unwrap_or_clone(tls.client_config().map_err(io::Error::other)?);
         config.alpn_protocols = vec![protocol.to_vec()];
-        let name = tls.server_name(self.host()).map_err(io::Error::other)?;
+        let name = tls.server_name(self.endpoint.server_name()).map_err(io::Error::other)?;
         Ok(Box::new(TlsConnector::from(Arc::new(config)).connect(name, stream).await?))
     }
+}
 
-    /// Returns the name or IP address that the certificate must have.
-    fn host(&self) -> &str {
-        let authority = self.authority();
-        let host = authority.rsplit_once(':').map_or(authority, |(host, _)| host);
-        host.trim_start_matches('[').trim_end_matches(']')
+/// Two notations of one endpoint are equal, so they share a connection.
+impl PartialEq for Address {
+    fn eq(&self, other: &Self) -> bool {
+        (self.place(), &self.authority, self.is_tls) == (other.place(), &other.authority, other.is_tls)
     }
 }
 
 impl fmt::Display for Address {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.place)
+        f.write_str(self.place())
     }
 }
 
@@ -87,17 +90,21 @@ impl fmt::Display for Address {
 mod tests {
     use super::*;
 
+    /// As in the client of etcd 3.7.1, `unix` does not decide.
     #[test]
-    fn endpoints_are_parsed() {
-        for (text, authority, host, scheme) in [
-            ("10.0.1.10:2379", "10.0.1.10:2379", "10.0.1.10", "https"),
-            ("http://infra0:2379/", "infra0:2379", "infra0", "http"),
-            ("https://[::1]:2379", "[::1]:2379", "::1", "https"),
-            ("unix:///run/etcd.sock", "localhost", "localhost", "http"),
-            ("unixs:///run/etcd.sock", "localhost", "localhost", "https"),
+    fn the_scheme_decides_about_tls_before_the_flags() {
+        for (text, expected) in [
+            ("10.0.1.10:2379", ["http", "https"]),
+            ("http://infra0:2379/", ["http", "http"]),
+            ("https://[::1]:2379", ["https", "https"]),
+            ("unix:///run/etcd.sock", ["http", "https"]),
+            ("unixs:///run/etcd.sock", ["https", "https"]),
         ] {
-            let address = Address::parse(text, true);
-            assert_eq!((address.authority(), address.host(), address.scheme()), (authority, host, scheme));
+            assert_eq!(
+                [false, true].map(|default| Address::parse(text, default).scheme()),
+                expected,
+                "{text}"
+            );
         }
     }
 }

@@ -22,12 +22,9 @@ use tokio::time::{sleep, timeout};
 use tonic::{Code, Status};
 use tracing::{info, warn};
 
-use super::address::Address;
+use super::address::{Address, CONNECT_TIMEOUT};
 use super::frame::{Memory, Messages, decode, encode, one};
 use super::{Body, BoxError};
-
-/// The time limit for one attempt to connect.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The time limit for a call that the proxy needs for itself.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -273,19 +270,16 @@ impl Member {
             }
             _ => {}
         }
-        match timeout(CONNECT_TIMEOUT, self.open(options)).await {
-            Ok(Ok(open)) => {
+        match self.open(options).await {
+            Ok(open) => {
                 *connection = Connection::Open(open.clone());
                 if self.has_failed.swap(false, Ordering::Relaxed) {
                     info!(endpoint = %self.address, "connected to the member again");
                 }
                 Ok(open)
             }
-            failed => {
-                let reason = failed.map_or_else(
-                    |_| "i/o timeout".to_owned(),
-                    |opened| opened.err().map(|error| error.to_string()).unwrap_or_default(),
-                );
+            Err(error) => {
+                let reason = error.to_string();
                 if !self.has_failed.swap(true, Ordering::Relaxed) {
                     warn!(endpoint = %self.address, reason, "cannot connect to a member");
                 }
@@ -296,7 +290,9 @@ impl Member {
     }
 
     async fn open(&self, options: &ClusterOptions) -> Result<SendRequest<Body>, BoxError> {
-        let stream = self.address.dial(&options.tls, b"h2").await?;
+        let route = self.address.route().await?;
+        let stream = timeout(CONNECT_TIMEOUT, self.address.dial(&route, &options.tls, b"h2")).await;
+        let stream = stream.map_err(|_| "i/o timeout")??;
         let mut builder = Builder::new(TokioExecutor::new());
         builder
             .timer(TokioTimer::new())
@@ -313,7 +309,7 @@ impl Member {
 
     /// Reads a page over a connection of its own, because Go's etcd only supports gRPC over HTTP/2.
     async fn get(&self, path: &'static str, options: &ClusterOptions) -> Result<Bytes, BoxError> {
-        let stream = self.address.dial(&options.tls, b"http/1.1").await?;
+        let stream = self.address.dial(&self.address.route().await?, &options.tls, b"http/1.1").await?;
         let (mut sender, driver) = http1::handshake(TokioIo::new(stream)).await?;
         let request = Request::get(path)
             .header(header::HOST, self.address.authority())

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use etcd_bootstrap::Mechanism;
 use etcd_config::Discovery;
 use etcd_discovery::{Password, V2Options, V3Options};
-use etcd_dns::Resolver;
+use etcd_net::Resolver;
 
 use crate::origin::OriginSettings;
 use crate::start_error::StartError;
@@ -73,7 +73,7 @@ pub(crate) async fn mechanism(settings: &OriginSettings) -> Result<Mechanism, St
     let mut options = etcd_dns::Options::new(&settings.name, srv, settings.peer_urls.clone());
     options.suffix.clone_from(srv_name);
     let resolver = match srv_nameserver.as_str() {
-        "" => Resolver::system()?,
+        "" => Resolver::system(),
         server => Resolver::at(server).await?,
     };
     Ok(Mechanism::Dns { options, resolver })

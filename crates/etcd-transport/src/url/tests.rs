@@ -6,9 +6,10 @@ fn urls_are_parsed() {
         ("http://10.0.0.1:2380", "10.0.0.1", 2380, false),
         ("http://infra-0.example.com:2380/", "infra-0.example.com", 2380, false),
         ("https://[::1]:12380", "::1", 12380, true),
+        ("http://[fe80::1%25eth0]:2380", "fe80::1%eth0", 2380, false),
     ] {
         let url = PeerUrl::parse(text).unwrap();
-        assert_eq!((url.host.as_str(), url.port, url.tls), (host, port, tls), "{text}");
+        assert_eq!((url.address.host(), url.address.port(), url.tls), (host, port, tls), "{text}");
         assert_eq!(url.as_str(), text.trim_end_matches('/'));
     }
 }
@@ -20,7 +21,7 @@ fn unix_sockets_have_a_path_and_a_name_for_their_certificate() {
         ("unixs://infra0:1", "infra0:1", "infra0", true),
     ] {
         let url = PeerUrl::parse(text).unwrap();
-        assert_eq!((url.socket, url.host.as_str(), url.tls), (Some(path.into()), host, tls), "{text}");
+        assert_eq!((url.socket, url.address.host(), url.tls), (Some(path.into()), host, tls), "{text}");
     }
 }
 

@@ -14,7 +14,8 @@ impl Client {
         let files = etcd_tls::Tls::load(Options { skip_verify: true, ..Options::default() }).ok()?;
         let tls = Tls { files: Some(files), is_default: true };
         let settings = Settings { tls, ..Settings::clone(&self.settings) };
-        let stream = timeout(settings.dial_timeout, settings.dial_tls(endpoint, b"h2")).await.ok()?.ok()?;
+        let opened = async { settings.dial_tls(endpoint, &endpoint.route().await?, b"h2").await };
+        let stream = timeout(settings.dial_timeout, opened).await.ok()?.ok()?;
         let (_, session) = stream.get_ref();
         session.peer_certificates()?.first().map(|certificate| certificate.to_vec())
     }

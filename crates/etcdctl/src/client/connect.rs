@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use etcd_net::Route;
 use etcd_tls::tokio_rustls::TlsConnector;
 use etcd_tls::tokio_rustls::client::TlsStream;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::{TcpStream, UnixStream};
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use tonic::transport::{Channel, Uri};
@@ -91,7 +91,9 @@ impl Settings {
     /// Opens an HTTP/2 connection and waits for the first data of the server, because a frozen server still
     /// accepts connections.
     async fn open(&self, endpoint: &Endpoint) -> Result<Channel, String> {
-        let address = if endpoint.is_socket { "localhost" } else { endpoint.address.as_str() };
+        // As in Go, a slow name server only counts towards the time limit of the command.
+        let route = endpoint.route().await.map_err(|error| reason(&error))?;
+        let address = endpoint.authority();
         // The scheme is always `http`, because the connector does the TLS part.
         let uri = format!("http://{address}").parse::<Uri>().map_err(|error| error.to_string())?;
         let transport = Channel::builder(uri)
@@ -102,10 +104,10 @@ impl Settings {
         let first_byte = Arc::new(parking_lot::Mutex::new(Some(first_byte)));
         let (settings, endpoint) = (self.clone(), endpoint.clone());
         let connector = tower::service_fn(move |_: Uri| {
-            let (settings, endpoint, first_byte) =
-                (settings.clone(), endpoint.clone(), first_byte.lock().take());
+            let (settings, endpoint, route, first_byte) =
+                (settings.clone(), endpoint.clone(), route.clone(), first_byte.lock().take());
             async move {
-                let stream = settings.dial(&endpoint, b"h2").await?;
+                let stream = settings.dial(&endpoint, &route, b"h2").await?;
                 Ok::<_, io::Error>(TokioIo::new(FirstByteReporter { stream, first_byte }))
             }
         });
@@ -119,37 +121,34 @@ impl Settings {
     }
 
     /// Opens a plain or TLS connection for `protocol`.
-    pub(super) async fn dial(&self, endpoint: &Endpoint, protocol: &[u8]) -> io::Result<Box<dyn Stream>> {
+    pub(super) async fn dial(
+        &self,
+        endpoint: &Endpoint,
+        route: &Route,
+        protocol: &[u8],
+    ) -> io::Result<Box<dyn Stream>> {
         if self.speaks_tls(endpoint) {
-            return Ok(Box::new(self.dial_tls(endpoint, protocol).await?));
+            return Ok(Box::new(self.dial_tls(endpoint, route, protocol).await?));
         }
-        dial_plain(endpoint).await
+        Ok(Box::new(route.connect(self.dial_timeout).await?))
     }
 
     pub(super) fn speaks_tls(&self, endpoint: &Endpoint) -> bool {
-        endpoint.tls.unwrap_or(self.tls.is_default)
+        endpoint.tls().unwrap_or(self.tls.is_default)
     }
 
     pub(super) async fn dial_tls(
         &self,
         endpoint: &Endpoint,
+        route: &Route,
         protocol: &[u8],
-    ) -> io::Result<TlsStream<Box<dyn Stream>>> {
+    ) -> io::Result<TlsStream<etcd_net::Stream>> {
         let files = self.tls.files.as_ref().ok_or_else(|| io::Error::other("TLS is not configured"))?;
         let mut config = Arc::unwrap_or_clone(files.client_config().map_err(io::Error::other)?);
         config.alpn_protocols = vec![protocol.to_vec()];
-        let name = files.server_name(endpoint.host()).map_err(io::Error::other)?;
-        TlsConnector::from(Arc::new(config)).connect(name, dial_plain(endpoint).await?).await
+        let name = files.server_name(endpoint.server_name()).map_err(io::Error::other)?;
+        TlsConnector::from(Arc::new(config)).connect(name, route.connect(self.dial_timeout).await?).await
     }
-}
-
-async fn dial_plain(endpoint: &Endpoint) -> io::Result<Box<dyn Stream>> {
-    if endpoint.is_socket {
-        return Ok(Box::new(UnixStream::connect(&endpoint.address).await?));
-    }
-    let stream = TcpStream::connect(&endpoint.address).await?;
-    stream.set_nodelay(true)?;
-    Ok(Box::new(stream))
 }
 
 /// A connection that reports its first received data.

@@ -19,12 +19,14 @@ impl Client {
     pub(crate) async fn page(&self, path: &str) -> Result<String, String> {
         let endpoint = self.settings.endpoints.first().ok_or("no endpoint is given")?;
         let read = async {
-            let stream = self.settings.dial(endpoint, b"http/1.1").await.map_err(|e| e.to_string())?;
+            let route = endpoint.route().await.map_err(|e| e.to_string())?;
+            let stream =
+                self.settings.dial(endpoint, &route, b"http/1.1").await.map_err(|e| e.to_string())?;
             let (mut sender, connection) =
                 http1::handshake(TokioIo::new(stream)).await.map_err(|e| e.to_string())?;
             let connection = tokio::spawn(connection);
             let request =
-                Request::get(path).header(header::HOST, endpoint.host()).body(Empty::<Bytes>::new());
+                Request::get(path).header(header::HOST, endpoint.authority()).body(Empty::<Bytes>::new());
             let answer = sender.send_request(request.map_err(|e| e.to_string())?).await;
             let answer = answer.map_err(|e| e.to_string())?;
             if !answer.status().is_success() {

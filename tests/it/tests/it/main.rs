@@ -51,6 +51,8 @@ mod membership;
 #[cfg(test)]
 mod mixed;
 #[cfg(test)]
+mod network;
+#[cfg(test)]
 mod old_data;
 #[cfg(test)]
 mod ops;

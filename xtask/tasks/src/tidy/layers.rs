@@ -8,6 +8,7 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (0, "etcd-proto", &[]),
     (0, "etcd-membership", &[]),
     (0, "etcd-tls", &[]),
+    (0, "etcd-net", &[]),
     (0, "etcd-lease", &[]),
     (0, "etcd-auth", &[]),
     (0, "etcd-v2store", &[]),
@@ -16,16 +17,24 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (0, "etcd-cli", &[]),
     (0, "etcd-failpoints", &[]),
     (1, "etcd-config", &["etcd-membership"]),
-    (1, "etcd-http", &["etcd-tls"]),
-    (1, "etcd-discovery", &["etcd-proto", "etcd-membership"]),
-    (1, "etcd-dns", &["etcd-membership"]),
+    (1, "etcd-http", &["etcd-tls", "etcd-net"]),
+    (1, "etcd-discovery", &["etcd-proto", "etcd-membership", "etcd-net"]),
+    (1, "etcd-dns", &["etcd-membership", "etcd-net"]),
     (1, "etcd-storage", &["etcd-metrics"]),
     (1, "etcd-wal", &["etcd-proto"]),
-    (2, "etcd-bootstrap", &["etcd-membership", "etcd-discovery", "etcd-dns"]),
+    (2, "etcd-bootstrap", &["etcd-membership", "etcd-net", "etcd-discovery", "etcd-dns"]),
     (2, "etcd-consensus", &["etcd-proto", "etcd-metrics", "etcd-wal"]),
     (2, "etcd-mvcc", &["etcd-proto", "etcd-metrics", "etcd-storage"]),
-    (2, "etcd-transport", &["etcd-proto", "etcd-membership", "etcd-metrics", "etcd-tls", "etcd-http"]),
-    (2, "etcd-proxy", &["etcd-proto", "etcd-metrics", "etcd-tls", "etcd-cli", "etcd-http", "etcd-dns"]),
+    (
+        2,
+        "etcd-transport",
+        &["etcd-proto", "etcd-membership", "etcd-metrics", "etcd-tls", "etcd-net", "etcd-http"],
+    ),
+    (
+        2,
+        "etcd-proxy",
+        &["etcd-proto", "etcd-metrics", "etcd-tls", "etcd-net", "etcd-cli", "etcd-http", "etcd-dns"],
+    ),
     (3, "etcd-watch", &["etcd-proto", "etcd-mvcc"]),
     (
         3,
@@ -48,7 +57,7 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (
         7,
         "etcd-discovery-service",
-        &["etcd-metrics", "etcd-tls", "etcd-http", "etcd-config", "etcd-api", "etcd-server"],
+        &["etcd-metrics", "etcd-tls", "etcd-net", "etcd-http", "etcd-config", "etcd-api", "etcd-server"],
     ),
 ];
 
@@ -60,7 +69,7 @@ const ANY_BELOW: &[&str] = &["*"];
 
 /// Programs without a layer. Clients import the wire contracts, but no part of the server.
 const CLIENTS: &[(&str, &[&str])] = &[
-    ("etcdctl", &["etcd-cli", "etcd-proto", "etcd-membership", "etcd-tls", "etcd-dns"]),
+    ("etcdctl", &["etcd-cli", "etcd-proto", "etcd-membership", "etcd-tls", "etcd-net", "etcd-dns"]),
     ("xtask", &[]),
     ("xtask-tasks", &["etcd-testkit", "xtask"]),
     ("xtask-cluster", &["etcd-testkit", "xtask"]),

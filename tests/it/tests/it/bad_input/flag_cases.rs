@@ -98,10 +98,4 @@ pub(super) const CASES: &[Case] = &[
         1,
         r#"couldn't find local name "infra0" in the initial cluster configuration"#,
     ),
-    case(
-        "joining a cluster that does not respond",
-        "--initial-cluster-state existing --initial-cluster infra0={peer},infra1=http://127.0.0.1:9",
-        1,
-        "cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs",
-    ),
 ];

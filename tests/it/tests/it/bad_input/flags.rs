@@ -53,8 +53,7 @@ fn a_check_refuses_what_a_start_refuses() {
         let command = ["config", "check"].map(str::to_owned).into_iter();
         Server::start(&lone.scratch, command.chain(lone.arguments()).chain(words)).wait()
     };
-    // `config check` does not contact other members.
-    for case in CASES.iter().filter(|case| case.id != "joining a cluster that does not respond") {
+    for case in CASES {
         assert_refused(case.id, &check(case.extra), case.code, case.message);
     }
     assert_eq!(check("").code, Some(0));

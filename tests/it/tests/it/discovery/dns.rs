@@ -90,33 +90,60 @@ fn a_service_with_a_suffix() {
     hosts.assert_one_cluster();
 }
 
+/// Each start waits for up to 30 s, so all of them run at the same time.
+#[test]
+fn a_start_ends_if_records_or_members_stay_missing() {
+    if is_not_ours() {
+        return;
+    }
+    let refused = |zone: fn(&Hosts) -> Zone, line: &str, says: &[&str]| {
+        let hosts = Hosts::new(1);
+        let server = DnsServer::start(&zone(&hosts)).unwrap();
+        let line = format!("etcd: error setting up initial cluster: {line}");
+        hosts.assert_refused(0, &words(&flags(&server)), &line, says);
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            refused(
+                |_| Zone::new("example.com"),
+                "error querying DNS SRV records for _etcd-server-ssl",
+                &["lookup _etcd-server._tcp.example.com: no such host", "--discovery-srv-nameserver"],
+            );
+        });
+        scope.spawn(|| {
+            let others = |_: &Hosts| Zone::new("example.com").service("etcd-server", "localhost", 1);
+            refused(others, "cannot find local etcd member \"infra0\" in SRV records", &[]);
+        });
+        scope.spawn(|| {
+            refused(
+                |hosts| zone(hosts, "etcd-server").service("etcd-server", "nohost.example.com", 2380),
+                "error querying DNS SRV records for _etcd-server lookup nohost.example.com: no such host",
+                &["publish an address of nohost.example.com"],
+            );
+        });
+        let hosts = Hosts::new(1);
+        let cluster =
+            format!("--initial-cluster=infra0={},infra1=http://127.0.0.1:9", hosts.specs[0].peer_url());
+        let line = "etcd: cannot fetch cluster info from peer urls: could not retrieve cluster information";
+        hosts.assert_refused(
+            0,
+            &["--initial-cluster-state=existing", &cluster],
+            line,
+            &["connection refused"],
+        );
+    });
+}
+
 #[test]
 fn unusable_records() {
     if is_not_ours() {
         return;
     }
     let hosts = Hosts::new(1);
-    let empty = DnsServer::start(&Zone::new("example.com")).unwrap();
-    hosts.assert_refused(
-        0,
-        &words(&flags(&empty)),
-        "etcd: error setting up initial cluster: error querying DNS SRV records for _etcd-server-ssl",
-        &["lookup _etcd-server._tcp.example.com: no such host", "--discovery-srv-nameserver"],
-    );
     let line =
         "etcd: error setting up initial cluster: cannot find local etcd member \"infra0\" in SRV records";
-    let others = Zone::new("example.com").service("etcd-server", "localhost", 1);
-    hosts.assert_refused(0, &words(&flags(&DnsServer::start(&others).unwrap())), line, &[]);
     let ssl = DnsServer::start(&zone(&hosts, "etcd-server-ssl")).unwrap();
     hosts.assert_refused(0, &words(&flags(&ssl)), line, &["has scheme mismatch with expected peer"]);
-    let dead_end = zone(&hosts, "etcd-server").service("etcd-server", "nohost.example.com", 2380);
-    hosts.assert_refused(
-        0,
-        &words(&flags(&DnsServer::start(&dead_end).unwrap())),
-        "etcd: error setting up initial cluster: error querying DNS SRV records for _etcd-server lookup \
-         nohost.example.com: no such host",
-        &["publish an address of nohost.example.com"],
-    );
     hosts.assert_refused(
         0,
         &["--discovery-srv=example.com", "--discovery-srv-nameserver=nonsense"],
