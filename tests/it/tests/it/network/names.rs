@@ -13,7 +13,7 @@ fn serve(zone: &Zone) -> DnsServer {
     DnsServer::start_on(zone, UdpSocket::bind(address).unwrap(), TcpListener::bind(address).unwrap()).unwrap()
 }
 
-/// etcd 3.7.1 uses up its time limits at the silent server and the dead address.
+/// With etcd 3.7.1, no write succeeds here: its time limits end first.
 #[test]
 fn a_silent_name_server_and_a_dead_address_are_skipped() {
     let Some(host) = Host::enter() else { return };
@@ -22,15 +22,16 @@ fn a_silent_name_server_and_a_dead_address_are_skipped() {
         "resolv.conf",
         "nameserver 127.0.0.52\nnameserver 127.0.0.53\nsearch my_net.test\noptions timeout:20\n",
     );
-    // The kernel drops packets for an address that is routed to loopback but is not local.
-    host.run("ip addr add 10.1.0.1/32 dev lo; ip route add 10.9.0.0/24 dev lo");
+    // Packets for 10.9.0.1 go to an interface that does not have this address, and get no answer.
+    host.run("ip link add name void0 type veth peer name void1; ip link set void0 up arp off; ip link set void1 up");
+    host.run("ip addr add 10.9.0.254/24 dev void0; ip addr add 10.1.0.1/32 dev lo");
     let zone = Zone::new("my_net.test").address("kv_0.my_net.test", Ipv4Addr::new(10, 9, 0, 1));
     let _dns = serve(&zone.address("kv_0.my_net.test", Ipv4Addr::new(10, 1, 0, 1)));
     let members = host.pair(["http://kv_0:2380", "http://kv_0.my_net.test.:2381"], "", &[]);
     wait_for_write("kv_0:4000", &members);
 }
 
-/// etcd 3.7.1 ends at once in all three cases.
+/// etcd 3.7.1 does not wait, and ends with an error.
 #[test]
 fn a_start_waits_for_records_names_and_members_and_says_so() {
     let Some(host) = Host::enter() else { return };
