@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use hickory_proto::op::Message;
+use hickory_resolver::proto::op::Message;
 
 use crate::members::{Entries, Options};
 use crate::service::{PEERS, record_name, url};

@@ -1,7 +1,7 @@
 //! The targets of SRV records.
 
 use etcd_net::{LookupError, Resolver};
-use hickory_proto::rr::{RData, Record};
+use hickory_resolver::proto::rr::{RData, Record};
 
 /// Maximum number of records in an answer. No cluster has that many members.
 const MAX_TARGETS: usize = 1024;
@@ -71,8 +71,8 @@ fn is_host_name(host: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use hickory_proto::rr::Name;
-    use hickory_proto::rr::rdata::SRV;
+    use hickory_resolver::proto::rr::Name;
+    use hickory_resolver::proto::rr::rdata::SRV;
 
     use super::*;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use hickory_proto::rr::{Name, Record, RecordType};
+use hickory_resolver::proto::rr::{Name, Record, RecordType};
 use tokio::time::{sleep, timeout};
 
 use super::LookupError;
