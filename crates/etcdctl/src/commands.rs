@@ -46,6 +46,7 @@ const VERSION: &str = "3.7.1";
 
 /// Runs a command.
 pub(crate) async fn run(cli: Cli) -> Result<(), Failure> {
+    etcd_cli::Progress::set_format(&cli.global.write_out);
     let context = Context { global: cli.global };
     // Boxed, because otherwise the future would be as large as the largest one of them.
     let command: LocalBoxFuture<'_, Result<(), Failure>> = match cli.command {
