@@ -12,7 +12,7 @@ use std::fmt::Write as _;
 use etcd_config::{Config, Failure, Inspection, Setting, Source, flags, help};
 
 use crate::auth::Tokens;
-use crate::disk::log;
+use crate::disk::{conversion, log};
 use crate::origin::probe::check_initial_cluster;
 use crate::process;
 use crate::settings::Settings;
@@ -71,12 +71,13 @@ async fn report(mut inspection: Inspection) -> Report {
             sorted.paths.wal.display()
         );
     }
+    let refusal = conversion::describe(&sorted).map(|text| output += &text.unwrap_or_default()).err();
     for warning in warnings::find(&config, is_first_start, &disk::measure(&sorted.paths)) {
         let _ = writeln!(output, "warning: {}\nhint: {}", warning.problem, warning.hint);
     }
 
     let mut errors: String = mistakes.iter().map(|mistake| format!("etcd: {mistake}\n")).collect();
-    for mistake in start_mistakes(&config, &sorted, is_first_start).await {
+    for mistake in start_mistakes(&config, &sorted, is_first_start).await.into_iter().chain(refusal) {
         errors += &format!("{}\n", mistake.lines().join("\n"));
     }
     let exit_code = if errors.is_empty() { 0 } else { exit_code.max(1) };

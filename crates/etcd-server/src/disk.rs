@@ -1,5 +1,6 @@
 //! The WAL and the database of a member. The first start creates them, and later starts open them.
 
+pub(crate) mod conversion;
 pub(crate) mod data_dir;
 mod force_new_cluster;
 pub(crate) mod log;
@@ -24,6 +25,8 @@ use crate::start_error::StartError;
 pub(crate) struct DiskSettings {
     pub(crate) wal: etcd_wal::Options,
     pub(crate) no_sync: bool,
+    /// Whether to convert the database of Go's etcd. Otherwise it is refused.
+    pub(crate) convert: bool,
     /// Whether to remove all other members from the cluster of an existing log.
     pub(crate) force_new_cluster: bool,
     pub(crate) batch_interval: Duration,
@@ -61,11 +64,12 @@ impl Identity {
 }
 
 impl Disk {
-    /// Creates the directories, and opens the database and the WAL in them.
+    /// Converts a member of Go's etcd, creates the directories, and opens the database and the WAL in them.
     ///
     /// # Errors
     /// [`StartError`] if one of them cannot be used.
     pub(crate) async fn open(origin: Origin, settings: &Settings) -> Result<Self, StartError> {
+        conversion::run(settings)?;
         settings.paths.prepare()?;
         match origin {
             Origin::Flags(initial) => Self::create(settings, initial),

@@ -62,6 +62,13 @@ pub(crate) fn notify_ready() {
     }
 }
 
+/// Asks systemd for the longest possible time to start, about an hour. Without systemd, this does nothing.
+pub(crate) fn extend_start_timeout() {
+    if let Err(error) = sd_notify::notify(&[sd_notify::NotifyState::ExtendTimeoutUsec(u32::MAX)]) {
+        warn!(%error, "cannot ask systemd for more time to start");
+    }
+}
+
 /// Returns the command line of the process without secrets.
 pub(crate) fn command_line() -> Vec<String> {
     without_secrets(std::env::args())

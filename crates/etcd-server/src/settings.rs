@@ -52,6 +52,7 @@ impl Settings {
             name,
             data_dir,
             wal_dir,
+            convert_data_dir,
             snapshot_count,
             snapshot_catchup_entries,
             heartbeat_interval,
@@ -144,6 +145,7 @@ impl Settings {
                 ..etcd_wal::Options::default()
             },
             no_sync: *unsafe_no_fsync,
+            convert: *convert_data_dir,
             force_new_cluster: *force_new_cluster,
             batch_interval: *backend_batch_interval,
             batch_limit: *backend_batch_limit,

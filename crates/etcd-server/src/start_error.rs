@@ -1,11 +1,15 @@
 //! The errors of a start, with hints for the operator.
 
+use std::path::PathBuf;
+
 use etcd_bootstrap::BootstrapError;
+use etcd_convert::ConvertError;
 use etcd_membership::MemberId;
 use etcd_transport::UrlError;
 
 use crate::auth::TokenError;
 use crate::causes::with_causes;
+use crate::disk::conversion;
 use crate::disk::data_dir::DataDirError;
 use crate::disk::log::LogOpenError;
 use crate::listeners::ListenError;
@@ -41,6 +45,20 @@ pub enum StartError {
     /// The data directory cannot be used.
     #[error(transparent)]
     DataDir(#[from] DataDirError),
+    /// The data directory is one of Go's etcd that cannot be converted, or an outdated one.
+    #[error("cannot start with data directory {path}")]
+    Convert {
+        /// The data directory.
+        path: PathBuf,
+        /// The reason.
+        source: ConvertError,
+    },
+    /// The data directory is one of Go's etcd, and the conversion is turned off.
+    #[error("cannot open the database: {path} is not a readable database: it is one of Go's etcd")]
+    NotConverted {
+        /// The database.
+        path: PathBuf,
+    },
     /// `--auth-token` cannot be used.
     #[error(transparent)]
     Token(#[from] TokenError),
@@ -123,8 +141,9 @@ impl StartError {
             Self::ForceRemoved { .. } => {
                 "restore a snapshot into a new data directory instead".to_owned()
             }
-            Self::Storage(etcd_storage::OpenError::NotADatabase { .. }) => {
-                "if this is the data directory of Go's etcd, convert it with `etcdutl convert --to=rust --data-dir=...`".to_owned()
+            Self::Convert { source, .. } => conversion::hint(source)?.to_owned(),
+            Self::NotConverted { .. } => {
+                "remove --convert-data-dir=false, or convert it with `etcdutl convert --to=rust --data-dir=...`".to_owned()
             }
             Self::NameServer(_) => "correct --discovery-srv-nameserver, such as 10.0.1.53:53".to_owned(),
             Self::Traces(_) => "use the form host:port, such as localhost:4317".to_owned(),

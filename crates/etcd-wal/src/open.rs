@@ -31,6 +31,20 @@ pub(crate) fn open(
     Ok((wal, Recovered { metadata, mark, hard_state, entries, repaired }))
 }
 
+/// Reads a log like [`Wal::open`], but changes nothing and takes no locks. A torn tail is skipped, not repaired.
+///
+/// # Errors
+/// `NotFound`, `Damaged`, `MissingSegment`, `NoMark` or `TooLarge`; otherwise an I/O error.
+pub fn read_only(disk: &dyn Disk, dir: &Path, at_or_before: u64) -> Result<Recovered, OpenError> {
+    let open = |name: SegmentName| -> Result<Segment, OpenError> {
+        let path = name.path(dir);
+        Ok(Segment { name, file: disk.open(&path, false).at(&path)? })
+    };
+    let segments = names(disk, dir)?.into_iter().map(open).collect::<Result<Vec<_>, _>>()?;
+    let (Replayed { metadata, mark, hard_state, entries, .. }, ..) = replay(&segments, dir, at_or_before)?;
+    Ok(Recovered { metadata, mark, hard_state, entries, repaired: None })
+}
+
 /// Returns the names of the log's segments, oldest first. Fails if a segment is missing.
 pub(crate) fn names(disk: &dyn Disk, dir: &Path) -> Result<Vec<SegmentName>, OpenError> {
     let names = match segment::list(disk, dir) {

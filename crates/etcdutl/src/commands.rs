@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
-use etcd_cli::{Code, Failure, Suggested, go, screen, with_go_syntax};
+use etcd_cli::{Code, Failure, Progress, Suggested, go, screen, with_go_syntax};
+use etcd_convert::LockTimeout;
 
-use crate::lock_timeout::LockTimeout;
 use crate::output::FORMATS;
 
 /// The version of etcdutl that these commands correspond to.
@@ -41,7 +41,7 @@ enum Command {
     /// The member keeps its id, its URLs and its position in the log. After you start the other server in the
     /// same directory, it continues in its cluster. Convert the members of a cluster one after the other. The
     /// old data is kept in another directory until you delete it. Do not start a member with the old data
-    /// after it has run with the new data.
+    /// after it has run with the new data. If there is nothing to convert, the command succeeds.
     Convert(convert::Arguments),
     /// Print the hash of the keys in a database file
     ///
@@ -85,6 +85,7 @@ enum Snapshot {
 impl Cli {
     pub(crate) fn run(self) -> Result<(), Failure> {
         let lock_timeout = LockTimeout(self.timeout);
+        Progress::set_format(&self.write_out);
         match self.command {
             Command::Snapshot(Snapshot::Restore(arguments)) => arguments.run(lock_timeout),
             Command::Snapshot(Snapshot::Status { words }) => {

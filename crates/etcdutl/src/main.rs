@@ -7,14 +7,12 @@
 //! old state or the complete result remains.
 
 mod commands;
-mod convert;
 mod data_dir;
 mod database;
 mod digest;
 mod hash;
-mod lock_timeout;
+mod log_line;
 mod output;
-mod owner;
 mod restore;
 mod rewrite;
 mod status;

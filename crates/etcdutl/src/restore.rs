@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result, bail};
 use etcd_apply::records::{self, Record};
 use etcd_bootstrap::InitialCluster;
 use etcd_consensus::bootstrap;
+use etcd_convert::Database;
 use etcd_mvcc::{bump_rows, parse_row_key};
 use etcd_proto::raftpb::ConfState;
 use etcd_proto::walpb;
@@ -15,7 +16,6 @@ use etcd_storage::{Bucket, Syncs};
 use etcd_wal::{FsDisk, Metadata, Options, Wal};
 
 use crate::data_dir::{DataDir, Staged};
-use crate::database::Database;
 
 /// The term of the first entries in a restored log.
 const TERM: u64 = 1;

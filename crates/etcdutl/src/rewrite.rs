@@ -1,46 +1,41 @@
 //! Rewrites the database of a stopped member.
 
 use std::fs;
-use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use etcd_apply::records::{Record, TERM_KEY};
+use etcd_convert::{
+    Database, DirectoryLock, FIRST, Kind, LAST, Location, LockTimeout, Owner, sync_directory,
+};
 use etcd_membership::ClusterVersion;
 use etcd_snapshot::{Content, Rows as _, STORAGE_VERSION};
-use etcd_storage::{Bucket, Syncs};
+use etcd_storage::Bucket;
 
-use crate::convert::write_bolt;
-use crate::data_dir::{DataDir, sync};
-use crate::database::{Database, Kind};
-use crate::lock_timeout::LockTimeout;
-use crate::owner::Owner;
-
-/// The oldest version of the data format. Its databases have no row for the version.
-pub(crate) const FIRST: ClusterVersion = ClusterVersion::new(3, 5);
-
-/// The newest version that this program supports.
-pub(crate) const LAST: ClusterVersion = ClusterVersion::new(3, 7);
+use crate::database;
 
 /// The result of a migration.
 pub(crate) enum Migrated {
     /// The database was converted to this version.
     Done,
+    /// The version was written although it is unknown.
+    Forced,
     /// The database already had this version.
     UpToDate,
-    /// The version was set, although this program does not know it or the previous one.
-    Forced,
     /// The database belongs to this server. Its format does not depend on etcd's version.
     NotVersioned,
 }
 
-/// Removes the unused space from the database.
-pub(crate) fn defragment(data_dir: &Path, lock_timeout: LockTimeout) -> Result<()> {
-    let data_dir = DataDir::lock(data_dir)?;
-    let path = data_dir.member().join("snap/db");
-    let database = Database::open(&path, lock_timeout)?;
+/// Removes the unused space from the database. Returns its path, and its size in bytes before and after.
+pub(crate) fn defragment(data_dir: &Path, lock_timeout: LockTimeout) -> Result<(PathBuf, [u64; 2])> {
+    let _directory = DirectoryLock::take(data_dir)?;
+    let path = Location::new(data_dir, None).database;
+    let database = database::open(&path, lock_timeout)?;
     let _lock = database.lock()?;
-    replace(database, &path, Content::new)
+    let before = fs::metadata(&path)?.len();
+    replace(database, &path, Content::new)?;
+    let after = fs::metadata(&path)?.len();
+    Ok((path, [before, after]))
 }
 
 /// Converts the database of Go's etcd to the format of another version. `force` skips the checks.
@@ -56,9 +51,9 @@ pub(crate) fn migrate(
     force: bool,
     lock_timeout: LockTimeout,
 ) -> Result<Migrated> {
-    let data_dir = DataDir::lock(data_dir)?;
-    let path = data_dir.member().join("snap/db");
-    let database = Database::open(&path, lock_timeout)?;
+    let _directory = DirectoryLock::take(data_dir)?;
+    let path = Location::new(data_dir, None).database;
+    let database = database::open(&path, lock_timeout)?;
     if database.kind() == Kind::Rust {
         return Ok(Migrated::NotVersioned);
     }
@@ -73,7 +68,8 @@ pub(crate) fn migrate(
     if current == target {
         return Ok(Migrated::UpToDate);
     }
-    if !force && current.max(target) > LAST {
+    let is_unknown = current.max(target) > LAST;
+    if is_unknown && !force {
         bail!("cannot create migration plan: version \"{}\" is not supported", current.max(target));
     }
     replace(database, &path, |database| {
@@ -86,25 +82,15 @@ pub(crate) fn migrate(
         }
         content
     })?;
-    Ok(if current.max(target) > LAST { Migrated::Forced } else { Migrated::Done })
+    Ok(if is_unknown { Migrated::Forced } else { Migrated::Done })
 }
 
 /// Replaces the database by a new file of the same type. `change` returns the new rows.
 fn replace(database: Database, path: &Path, change: impl FnOnce(Database) -> Content) -> Result<()> {
     let (kind, applied) = (database.kind(), database.applied()?);
     let new = path.with_extension("unfinished");
-    match fs::remove_file(&new) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            return Err(error).with_context(|| format!("cannot remove {}", new.display()));
-        }
-        _ => {}
-    }
-    let content = change(database);
-    match kind {
-        Kind::Go => write_bolt(content, &new)?,
-        Kind::Rust => drop(content.write_database(&new, applied, Syncs::AtEnd)?),
-    }
+    kind.write(change(database), applied, &new)?;
     Owner::of(path)?.apply_to_file(&new)?;
     fs::rename(&new, path).with_context(|| format!("cannot replace {}", path.display()))?;
-    Ok(sync(path.parent().unwrap_or(path))?)
+    Ok(sync_directory(path.parent().unwrap_or(path))?)
 }

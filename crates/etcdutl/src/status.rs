@@ -6,6 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use etcd_cli::Progress;
+use etcd_convert::LockTimeout;
 use etcd_mvcc::parse_row_key;
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::prost::Message as _;
@@ -13,8 +14,7 @@ use etcd_snapshot::{Content, CopyError, Rows as _, STORAGE_VERSION, Sink, backup
 use etcd_storage::Bucket;
 use serde::Serialize;
 
-use crate::database::Database;
-use crate::lock_timeout::LockTimeout;
+use crate::database;
 
 /// The result of `snapshot status`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -37,19 +37,15 @@ pub(crate) struct Status {
 /// # Source
 /// etcd `etcdutl/snapshot/v3_snapshot.go` Status.
 pub(crate) fn status(path: &Path, lock_timeout: LockTimeout) -> Result<Status> {
-    let database = Database::open(path, lock_timeout)?;
-    let (content, total_size) = match database {
-        Database::Go(ref file, _) => {
-            let mut progress = Progress::new();
-            progress.announce("checking all pages");
-            file.verify().context("snapshot file integrity check failed")?;
-            let size = file.bytes();
-            (Content::new(database), size)
-        }
-        Database::Rust(..) => {
-            let index = database.applied()?;
-            (backup(database, index)?, fs::metadata(path)?.len())
-        }
+    let database = database::open(path, lock_timeout)?;
+    let (content, total_size) = if let Some(file) = database.bolt() {
+        let verified = Progress::during("checking all pages", || file.verify());
+        verified.context("snapshot file integrity check failed")?;
+        let size = file.bytes();
+        (Content::new(database), size)
+    } else {
+        let index = database.applied()?;
+        (backup(database, index)?, fs::metadata(path)?.len())
     };
     let version = content.get(Bucket::META, STORAGE_VERSION)?.unwrap_or_default();
     let mut sum = Sum::default();

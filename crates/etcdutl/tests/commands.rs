@@ -167,16 +167,25 @@ fn a_member_is_converted_and_converted_back() {
         let to = format!("--to={to}");
         run(&[&["convert", &to, "--data-dir", text(&data_dir)], more].concat())
     };
+    let (code, _, stderr) = convert("rust", &[]);
+    assert_eq!(
+        (code, stderr.ends_with("has no database\n"), data_dir.exists()),
+        (0, true, false),
+        "{stderr}"
+    );
     restore(&data_dir, &[]);
     let (code, _, stderr) = convert("rust", &[]);
-    assert_eq!((code, stderr.ends_with("already has the type \"rust\"\n")), (1, true), "{stderr}");
+    assert_eq!((code, stderr.ends_with("already has the type \"rust\"\n")), (0, true), "{stderr}");
 
     assert_eq!(convert("go", &["--target-version=3.5"]).0, 0);
     // Go's etcd 3.5 needs this file to find the position in the log.
     assert!(data_dir.join("member/snap/0000000000000001-0000000000000001.snap").exists());
     assert_eq!(ok(&["hashkv", text(&database(&data_dir))]), HASH);
     let (code, _, stderr) = run(&["migrate", "--target-version=3.6", "--data-dir", text(&data_dir)]);
-    assert_eq!((code, stderr.as_str()), (0, "updated storage version to 3.6\n"));
+    assert_eq!(
+        (code, stderr.as_str()),
+        (0, "updated storage version\t{\"new-storage-version\": \"3.6.0\"}\n")
+    );
     ok(&["defrag", "--data-dir", text(&data_dir)]);
     let status = ok(&["snapshot", "status", text(&database(&data_dir))]);
     assert!(status.ends_with("kB, 3.6.0\n"), "{status}");
@@ -197,7 +206,7 @@ fn command_lines_and_texts_of_scripts_work() {
     ok(&["--data-dir", text(&data_dir), "snapshot", "restore", BACKUP]);
     ok(&["--to", "go", "--target-version=3.7", "convert", "--data-dir", text(&data_dir)]);
     for (version, expected) in [
-        ("3.7", "updated storage version to 3.7\n"),
+        ("3.7", "updated storage version\t{\"new-storage-version\": \"3.7.0\"}\n"),
         ("3.7", "storage version up-to-date\t{\"storage-version\": \"3.7\"}\n"),
         ("3.8", "forcefully set storage version\t{\"storage-version\": \"3.8\"}\n"),
         ("3.a", "Error: failed to parse target version: strconv.ParseInt: parsing \"a\": invalid syntax\n"),
@@ -206,6 +215,28 @@ fn command_lines_and_texts_of_scripts_work() {
             run(&["migrate", "--force", "--target-version", version, "--data-dir", text(&data_dir)]);
         assert_eq!(stderr, expected);
     }
+}
+
+/// The texts are those of etcdutl 3.7.1. etcd's `tests/e2e` waits for them.
+#[test]
+fn finished_work_is_reported_with_the_texts_of_go() {
+    let directory = tempfile::tempdir().unwrap();
+    let check = |arguments: &[&str], expected: &str| {
+        let (code, stdout, stderr) = run(&[arguments, &["--data-dir", text(directory.path())]].concat());
+        assert!(code == 0 && stdout.is_empty() && stderr.starts_with(expected), "{arguments:?}: {stderr}");
+        stderr
+    };
+    let added =
+        "added member\t{\"cluster-id\": \"cdf818194e3a8c32\", \"added-peer-id\": \"8e9e05c52164694d\", ";
+    assert!(check(&["snapshot", "restore", BACKUP], added).contains("\nrestored snapshot\t"));
+    check(&["defrag"], "finished defragmenting directory\t{\"path\": ");
+    check(&["convert", "--to=go"], "converted ");
+    check(
+        &["migrate", "--target-version=3.5"],
+        "storage version up-to-date\t{\"storage-version\": \"3.5\"}\n",
+    );
+    let forced = "forcefully set storage version\t{\"storage-version\": \"3.8\"}\n";
+    check(&["migrate", "--target-version=3.8", "--force"], forced);
 }
 
 /// Kills the program after its first change in the data directory, and after later ones.

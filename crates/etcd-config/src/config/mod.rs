@@ -28,6 +28,8 @@ pub struct Config {
     /// Directory of the WAL, if it is not inside `data_dir`.
     #[serde(deserialize_with = "fields::optional_path")]
     pub wal_dir: Option<PathBuf>,
+    /// Whether a data directory of Go's etcd is converted at the start.
+    pub convert_data_dir: bool,
     /// Number of applied entries between two compactions of the Raft log.
     pub snapshot_count: u64,
     /// Number of entries that a compaction of the Raft log keeps for slow followers.

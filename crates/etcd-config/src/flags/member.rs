@@ -12,6 +12,12 @@ pub(super) const FLAGS: &[FlagSpec] = &[
     flag("data-dir", Text, "", "Directory for all data; if empty, ${name}.etcd."),
     flag("wal-dir", Text, "", "Directory for the write-ahead log; if empty, <data-dir>/member/wal."),
     flag(
+        "convert-data-dir",
+        Bool,
+        "true",
+        "Convert a data directory of Go's etcd at the start, and keep the original; if false, refuse it. Not a flag of etcd.",
+    ),
+    flag(
         "snapshot-count",
         Uint,
         "10000",

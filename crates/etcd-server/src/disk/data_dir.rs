@@ -2,22 +2,23 @@
 
 use std::fs::{self, DirBuilder};
 use std::io;
+use std::ops::Deref;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use etcd_convert::Location;
 use tracing::warn;
 
 /// The paths in a data directory. They are the same as in etcd.
 #[derive(Debug, Clone)]
-pub(crate) struct DataDir {
-    /// `--data-dir`
-    root: PathBuf,
-    /// `<data-dir>/member/wal`, or `--wal-dir`.
-    pub(crate) wal: PathBuf,
-    /// `<data-dir>/member/snap`.
-    pub(crate) snap: PathBuf,
-    /// The database.
-    pub(crate) database: PathBuf,
+pub(crate) struct DataDir(Location);
+
+impl Deref for DataDir {
+    type Target = Location;
+
+    fn deref(&self) -> &Location {
+        &self.0
+    }
 }
 
 /// The data directory cannot be used.
@@ -57,14 +58,7 @@ pub enum DataDirError {
 impl DataDir {
     /// Returns the paths. Creates nothing.
     pub(crate) fn locate(data_dir: &Path, wal_dir: Option<&Path>) -> Self {
-        let member = data_dir.join("member");
-        let snap = member.join("snap");
-        Self {
-            root: data_dir.to_owned(),
-            wal: wal_dir.map_or_else(|| member.join("wal"), Path::to_owned),
-            database: snap.join("db"),
-            snap,
-        }
+        Self(Location::new(data_dir, wal_dir))
     }
 
     /// Creates missing directories with mode 0700, and logs a warning for unexpected files. Removes incomplete
@@ -84,7 +78,7 @@ impl DataDir {
         remove_unfinished(&self.snap)
     }
 
-    /// Returns an error if `etcdutl` has started to restore or convert a member, but has not finished.
+    /// Returns an error if `etcdutl` has started to restore a member, but has not finished.
     fn check_unfinished(&self) -> Result<(), DataDirError> {
         let path = self.root.join("member.unfinished");
         let exists = |path: &Path| path.try_exists().map_err(|source| unusable(path, source));
@@ -126,9 +120,6 @@ fn check_mode(path: &Path) -> Result<(), DataDirError> {
     Ok(())
 }
 
-/// The old data that `etcdutl convert` has kept: these names, followed by the time.
-const KEPT: [&str; 2] = ["member.go-", "member.rust-"];
-
 fn check_entries(path: &Path) -> Result<(), DataDirError> {
     let unexpected = unexpected_entries(path)?;
     if !unexpected.is_empty() {
@@ -144,7 +135,7 @@ fn unexpected_entries(path: &Path) -> Result<Vec<String>, DataDirError> {
         match name.to_str() {
             Some("member" | "fixtures" | "lost+found") => {}
             Some("proxy") => return Err(DataDirError::Proxy { path: path.to_owned() }),
-            Some(name) if KEPT.iter().any(|kept| name.starts_with(kept)) => {}
+            _ if etcd_convert::is_kept(&name) => {}
             _ => unexpected.push(name.to_string_lossy().into_owned()),
         }
     }

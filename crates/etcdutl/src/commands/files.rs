@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use etcd_cli::{Failure, go, screen};
+use etcd_convert::LockTimeout;
 use etcd_membership::ClusterVersion;
 
 use super::{failed, required, wrong_count};
-use crate::lock_timeout::LockTimeout;
 use crate::rewrite::{self, Migrated};
-use crate::{hash, output, status};
+use crate::{hash, log_line, output, status};
 
 pub(super) fn status(words: &[PathBuf], lock_timeout: LockTimeout, format: &str) -> Result<(), Failure> {
     let [file] = words else {
@@ -53,10 +53,17 @@ pub(super) struct Defrag {
 impl Defrag {
     pub(super) fn run(self, lock_timeout: LockTimeout) -> Result<(), Failure> {
         let data_dir = required(self.data_dir, "data-dir")?;
-        let done = rewrite::defragment(&data_dir, lock_timeout);
-        done.map_err(|error| {
+        let (path, [before, after]) = rewrite::defragment(&data_dir, lock_timeout).map_err(|error| {
             failed(error).context(&format!("Failed to defragment etcd data[{}]", data_dir.display()))
-        })
+        })?;
+        let fields = [
+            ("path", path.display().to_string().into()),
+            ("current-db-size-bytes-diff", (after.cast_signed() - before.cast_signed()).into()),
+            ("current-db-size-bytes", after.into()),
+            ("current-db-size", go::size(after).into()),
+        ];
+        log_line::print("finished defragmenting directory", &fields);
+        Ok(())
     }
 }
 
@@ -78,13 +85,14 @@ impl Migrate {
     pub(super) fn run(self, lock_timeout: LockTimeout) -> Result<(), Failure> {
         let data_dir = required(self.data_dir, "data-dir")?;
         let target = parse_version(&required(self.target_version, "target-version")?)?;
-        // Scripts wait for these texts, which are log lines in Go's etcdutl.
-        let report =
-            |text| screen::warn(format_args!("{text}\t{{\"storage-version\": \"{}\"}}", target.short()));
+        let short = [("storage-version", target.short().into())];
         match rewrite::migrate(&data_dir, target, self.force, lock_timeout).map_err(failed)? {
-            Migrated::Done => screen::warn(format_args!("updated storage version to {}", target.short())),
-            Migrated::Forced => report("forcefully set storage version"),
-            Migrated::UpToDate => report("storage version up-to-date"),
+            Migrated::Done => {
+                let version = target.to_string().into();
+                log_line::print("updated storage version", &[("new-storage-version", version)]);
+            }
+            Migrated::Forced => log_line::print("forcefully set storage version", &short),
+            Migrated::UpToDate => log_line::print("storage version up-to-date", &short),
             Migrated::NotVersioned => screen::warn(
                 "nothing to do: the data directory belongs to this server, and its format does not depend on \
                  etcd's version. To convert it for Go's etcd, use `etcdutl convert --to=go`",
@@ -106,7 +114,7 @@ pub(super) fn parse_version(text: &str) -> Result<ClusterVersion, Failure> {
     let parsed = numbers.and_then(|()| text.parse::<ClusterVersion>().map_err(|error| error.to_string()));
     let version = parsed
         .map_err(|error| Failure::arguments(format_args!("failed to parse target version: {error}")))?;
-    if version < rewrite::FIRST {
+    if version < etcd_convert::FIRST {
         let text = format!("target version \"{}\" not supported. Minimal \"3.5\"", version.short());
         return Err(Failure::arguments(text));
     }

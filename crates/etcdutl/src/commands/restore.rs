@@ -5,13 +5,12 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 use etcd_bootstrap::{InitialCluster, Offline, Options, SystemResolver, resolve};
-use etcd_cli::{Failure, go, screen};
+use etcd_cli::{Failure, go};
+use etcd_convert::LockTimeout;
 
 use super::failed;
-use crate::database::Database;
-use crate::digest;
-use crate::lock_timeout::LockTimeout;
 use crate::restore::{Target, restore};
+use crate::{database, digest, log_line};
 
 /// The arguments of `etcdutl snapshot restore`.
 #[derive(Debug, Args)]
@@ -68,19 +67,25 @@ impl Arguments {
             if !self.skip_hash_check {
                 digest::check(file)?;
             }
-            let backup = Database::open(file, lock_timeout)?;
+            let backup = database::open(file, lock_timeout)?;
             let target = Target { cluster: &cluster, data_dir: &data_dir, wal_dir: self.wal_dir.as_deref() };
             restore(backup, self.bump_revision, &target)?;
             Ok(cluster)
         };
         let cluster = run().map_err(failed)?;
-        screen::warn(format_args!(
-            "restored {} to {}: member {} of cluster {}",
-            file.display(),
-            data_dir.display(),
-            cluster.local_id,
-            cluster.cluster_id
-        ));
+        let cluster_id = ("cluster-id", cluster.cluster_id.to_string().into());
+        for member in &cluster.members {
+            let id = ("added-peer-id", member.id.to_string().into());
+            let urls = ("added-peer-peer-urls", member.peer_urls.clone().into());
+            log_line::print("added member", &[cluster_id.clone(), id, urls]);
+        }
+        let fields = [
+            ("path", file.display().to_string().into()),
+            ("data-dir", data_dir.display().to_string().into()),
+            ("local-member-id", cluster.local_id.to_string().into()),
+            cluster_id,
+        ];
+        log_line::print("restored snapshot", &fields);
         Ok(())
     }
 

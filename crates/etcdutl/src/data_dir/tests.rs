@@ -38,34 +38,15 @@ fn a_member_is_complete_or_does_not_exist() {
 }
 
 #[test]
-fn the_old_member_is_renamed() {
-    let root = tempfile::tempdir().unwrap();
-    let (path, wal) = (root.path().join("data"), root.path().join("log"));
-    let data_dir = DataDir::lock_empty(&path).unwrap();
-    staged(&data_dir, Some(&wal), "old").install().unwrap();
-    let kept = staged(&data_dir, Some(&wal), "new").replace("go", "1").unwrap();
-    assert_eq!(kept, [root.path().join("log.go-1"), path.join("member.go-1")]);
-    assert_eq!(names(&path), ["member", "member.go-1"]);
-    for (member, text) in [("member", "new"), ("member.go-1", "old")] {
-        assert_eq!(fs::read_to_string(path.join(member).join("snap/db")).unwrap(), text);
-    }
-    assert_eq!(fs::read_to_string(wal.join("log")).unwrap(), "new");
-    assert_eq!(fs::read_to_string(root.path().join("log.go-1/log")).unwrap(), "old");
-    // An old member is never overwritten.
-    assert!(staged(&data_dir, None, "newer").replace("go", "1").is_err());
-    assert_eq!(fs::read_to_string(path.join("member/snap/db")).unwrap(), "new");
-}
-
-#[test]
 fn a_data_directory_can_be_locked_only_once() {
     let root = tempfile::tempdir().unwrap();
-    let _first = DataDir::lock(root.path()).unwrap();
-    let error = DataDir::lock(root.path()).err().unwrap().to_string();
-    assert!(error.starts_with("another etcdutl is using "), "{error}");
+    let _first = DataDir::lock_empty(root.path()).unwrap();
+    let error = DataDir::lock_empty(root.path()).err().unwrap().to_string();
+    assert!(error.ends_with("is in use by another program; stop it first"), "{error}");
 }
 
 #[test]
-fn new_files_of_root_get_the_owner_of_the_old_member() {
+fn new_files_of_root_get_the_owner_of_the_data_directory() {
     const SERVICE: u32 = 65534;
     if !rustix::process::geteuid().is_root() {
         eprintln!("NOT TESTED: only root can change the owner of files");
@@ -76,9 +57,6 @@ fn new_files_of_root_get_the_owner_of_the_old_member() {
     let data_dir = DataDir::lock_empty(&path).unwrap();
     std::os::unix::fs::chown(&path, Some(SERVICE), Some(SERVICE)).unwrap();
     staged(&data_dir, Some(&wal), "old").install().unwrap();
-    // The owner of the data directory no longer matters.
-    std::os::unix::fs::chown(&path, Some(0), Some(0)).unwrap();
-    let _kept = staged(&data_dir, Some(&wal), "new").replace("go", "1").unwrap();
     let member = path.join("member");
     let service = Owner::of(&member).unwrap();
     assert_eq!(member.metadata().unwrap().uid(), SERVICE);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Read as _;
-use std::os::unix::fs::{MetadataExt as _, symlink};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -28,12 +28,11 @@ fn hash(database: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Runs the tool, and kills it when the new database in `data_dir` has this size on the disk, unless the tool ends before.
+/// Runs the tool, and kills it when the new `database` has this size on the disk, unless the tool ends before.
 /// Returns whether it has left an unfinished database.
-fn kill_at(arguments: &[&str], data_dir: &Path, bytes: u64) -> bool {
-    let database = data_dir.join("member.unfinished/snap/db");
+fn kill_at(arguments: &[&str], database: &Path, bytes: u64) -> bool {
     let mut tool = utl(arguments).spawn().unwrap();
-    let size = || fs::metadata(&database).map_or(0, |file| file.blocks() * 512);
+    let size = || fs::metadata(database).map_or(0, |file| file.blocks() * 512);
     while size() < bytes && tool.try_wait().unwrap().is_none() {
         std::thread::yield_now();
     }
@@ -88,18 +87,20 @@ fn a_conversion_or_a_restore_can_be_killed_at_any_time() {
         let bytes = whole * quarter / QUARTERS;
         for to in ["go", "rust"] {
             let arguments = ["convert", "--to", to, "--data-dir", data_dir.to_str().unwrap()];
-            interrupted.extend(kill_at(&arguments, data_dir, bytes).then_some(to));
+            interrupted
+                .extend(kill_at(&arguments, &database.with_extension("unfinished"), bytes).then_some(to));
             assert_eq!(hash(&database), expected, "killed at {quarter} quarters");
             check_names(data_dir);
-            if is_of_go_etcd(&database) != (to == "go") {
-                finish(&arguments);
-            }
+            finish(&arguments);
+            assert_eq!(is_of_go_etcd(&database), to == "go");
         }
 
         let restored = lone.scratch.join(&format!("restored-{quarter}"));
         let member = restored.join("member/snap/db");
         let arguments = ["snapshot", "restore", &backup, "--data-dir", restored.to_str().unwrap()];
-        interrupted.extend(kill_at(&arguments, &restored, bytes).then_some("restore"));
+        interrupted.extend(
+            kill_at(&arguments, &restored.join("member.unfinished/snap/db"), bytes).then_some("restore"),
+        );
         if !member.exists() {
             finish(&arguments);
         }
@@ -112,48 +113,4 @@ fn a_conversion_or_a_restore_can_be_killed_at_any_time() {
     );
     let _server = lone.start();
     assert_eq!(ctl.ok(&["get", "k/7", "--print-value-only"]).trim_end().len(), 8000);
-}
-
-/// With a separate WAL directory, the tool renames two directories. If it is killed in between, there is a new log with an
-/// old database.
-#[test]
-fn a_conversion_with_a_separate_log_can_be_repeated() {
-    if is_go_3_4() {
-        return;
-    }
-    let lone = Lone::new();
-    let wal = lone.scratch.text("wal");
-    let start = || lone.start_with(&["--wal-dir", &wal]);
-    let running = start();
-    let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
-    assert_eq!(ctl.ok(&["put", "a", "1"]), "OK\n");
-    running.signal(Signal::TERM);
-    let _ended = running.wait();
-
-    let other_disk = lone.scratch.join("other-disk");
-    fs::rename(&wal, &other_disk).unwrap();
-    symlink(&other_disk, &wal).unwrap();
-
-    let (data_dir, member) = (&lone.spec.data_dir, lone.spec.data_dir.join("member"));
-    let expected = hash(&member.join("snap/db"));
-    for to in ["go", "rust"] {
-        let convert = || {
-            let place = ["--data-dir", data_dir.to_str().unwrap(), "--wal-dir", &wal];
-            let output = utl(&[&["convert", "--to", to], &place[..]].concat()).output().unwrap();
-            let text = String::from_utf8(output.stderr).unwrap();
-            assert!(output.status.success(), "{text}");
-            text
-        };
-        let text = convert();
-        // The state after the first one of the two renames.
-        let old = text.lines().rev().find_map(|line| line.strip_prefix("the old data is in ")).unwrap();
-        fs::remove_dir_all(&member).unwrap();
-        fs::rename(old, &member).unwrap();
-        let _text = convert();
-        assert_eq!(is_of_go_etcd(&member.join("snap/db")), to == "go");
-        assert_eq!(hash(&member.join("snap/db")), expected);
-    }
-    assert_eq!(fs::read_link(&wal).unwrap(), other_disk);
-    let _running = start();
-    assert_eq!(ctl.ok(&["get", "a"]), "a\n1\n");
 }

@@ -9,14 +9,14 @@ use etcd_testkit::Signal;
 use crate::load::put_many;
 use crate::lone::Lone;
 
-fn run(program: &Path, arguments: &[&str]) -> String {
+pub(super) fn run(program: &Path, arguments: &[&str]) -> String {
     let output = Command::new(program).args(arguments).output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
 /// Makes a new member of a backup.
-fn restore(tool: &Path, lone: &Lone, backup: &str, data_dir: &str, more: &[&str]) {
+pub(super) fn restore(tool: &Path, lone: &Lone, backup: &str, data_dir: &str, more: &[&str]) {
     let (name, peer_url) = (&lone.spec.name, lone.spec.peer_url());
     let initial = format!("{name}={peer_url}");
     let place = ["snapshot", "restore", backup, "--data-dir", data_dir, "--name", name];

@@ -1,5 +1,6 @@
 //! Members of this server and of Go's etcd 3.5 in one cluster.
 
+mod at_start;
 mod cluster;
 mod files;
 mod refusals;
@@ -90,7 +91,10 @@ fn members_can_be_converted_in_both_directions_under_load() {
             writers.wait_for_progress(50);
             cluster.stop(index);
             writers.wait_for_progress(50);
-            convert(&cluster, index, to);
+            // This server converts the other members when it starts.
+            if to == "go" || index == 0 {
+                convert(&cluster, index, to);
+            }
             cluster.start(index, program, "existing");
             cluster.wait_for_health(index);
             cluster.assert_equal_hashes(&runtime);

@@ -1,45 +1,64 @@
 //! The owner of new files.
 //!
-//! Operators often run this program as root, while the server has a user of its own. That user must be able to
+//! Operators often run `etcdutl` as root, while the server has a user of its own. That user must be able to
 //! read the new files.
 
 use std::fs::{File, OpenOptions};
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, lchown};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, fchown, lchown};
 use std::path::Path;
 
-use anyhow::{Context as _, Result};
 use rustix::fs::{AtFlags, Dir, FileType, Gid, Mode, OFlags, Uid, chownat, openat, statat};
 use rustix::process::geteuid;
 
+use crate::files::{At as _, FileError};
+
 /// The user and the group of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Owner {
+pub struct Owner {
     user: u32,
     group: u32,
 }
 
 impl Owner {
     /// Returns the owner of a file or directory.
-    pub(crate) fn of(path: &Path) -> Result<Self> {
-        let metadata = path.metadata().with_context(|| format!("cannot read {}", path.display()))?;
+    ///
+    /// # Errors
+    /// If it does not exist.
+    pub fn of(path: &Path) -> Result<Self, FileError> {
+        let metadata = path.metadata().at("read", path)?;
         Ok(Self { user: metadata.uid(), group: metadata.gid() })
     }
 
     /// Makes this user the owner of a new file. Only root can do this, so other users keep their files.
-    pub(crate) fn apply_to_file(self, path: &Path) -> Result<()> {
+    ///
+    /// # Errors
+    /// If the owner cannot be changed.
+    pub fn apply_to_file(self, path: &Path) -> Result<(), FileError> {
         if !geteuid().is_root() {
             return Ok(());
         }
-        lchown(path, Some(self.user), Some(self.group)).with_context(|| self.failure(path))
+        lchown(path, Some(self.user), Some(self.group)).at("change the owner of", path)
     }
 
-    /// Does the same for a directory and its content.
+    /// Gives a copy the owner of its original. Both are open, so neither can be replaced by a link meanwhile.
+    pub(crate) fn copy(original: &File, copy: &File) -> io::Result<()> {
+        if !geteuid().is_root() {
+            return Ok(());
+        }
+        let metadata = original.metadata()?;
+        fchown(copy, Some(metadata.uid()), Some(metadata.gid()))
+    }
+
+    /// Does the same as [`Owner::apply_to_file`] for a directory and its content.
     ///
     /// This user can usually write to the parent directory. If a part of the path is replaced by a link, the
     /// link is not followed, because it could point to files of root.
-    pub(crate) fn apply_to_directory(self, path: &Path) -> Result<()> {
+    ///
+    /// # Errors
+    /// If the owner cannot be changed.
+    pub fn apply_to_directory(self, path: &Path) -> Result<(), FileError> {
         if !geteuid().is_root() {
             return Ok(());
         }
@@ -50,7 +69,7 @@ impl Owner {
             rustix::fs::fchown(&directory, Some(self.uid()), Some(self.gid()))?;
             Ok(())
         });
-        applied.with_context(|| self.failure(path))
+        applied.at("change the owner of", path)
     }
 
     /// The content comes before its directory: until then, only root can change it.
@@ -77,9 +96,5 @@ impl Owner {
 
     fn gid(self) -> Gid {
         Gid::from_raw(self.group)
-    }
-
-    fn failure(self, path: &Path) -> String {
-        format!("cannot give {} to user {} and group {}", path.display(), self.user, self.group)
     }
 }
