@@ -1,6 +1,6 @@
 # One of three members, as a configuration file: etcd --config-file etcd.yaml
 name: infra0
-data-dir: /var/lib/etcd/data
+data-dir: /var/lib/etcd/default
 listen-peer-urls: http://10.0.1.10:2380
 initial-advertise-peer-urls: http://10.0.1.10:2380
 listen-client-urls: http://10.0.1.10:2379,http://127.0.0.1:2379

@@ -2,7 +2,11 @@
 #   docker build --tag etcd-rs --file deploy/docker/Dockerfile .
 FROM scratch
 COPY etcd etcdctl etcdutl /usr/local/bin/
-ENV PATH=/usr/local/bin ETCD_DATA_DIR=/var/lib/etcd/data
+# No ETCD_ variable is set: etcd refuses to start if a flag has one, too.
+ENV PATH=/usr/local/bin
+# The default data directory, <name>.etcd, is in the volume.
+WORKDIR /var/lib/etcd
 VOLUME /var/lib/etcd
 EXPOSE 2379 2380
-ENTRYPOINT ["/usr/local/bin/etcd"]
+# As in etcd's own image, the command of a container begins with the program.
+CMD ["/usr/local/bin/etcd"]

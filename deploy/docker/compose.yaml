@@ -18,6 +18,7 @@ x-member: &member
     interval: 10s
 
 x-cluster: &cluster
+  ETCD_DATA_DIR: /var/lib/etcd/data
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   ETCD_INITIAL_CLUSTER: infra0=http://infra0:2380,infra1=http://infra1:2380,infra2=http://infra2:2380

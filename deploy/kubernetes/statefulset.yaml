@@ -45,6 +45,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - name: ETCD_INITIAL_CLUSTER_STATE
               valueFrom: {configMapKeyRef: {name: etcd, key: initial-cluster-state}}
+          command: [etcd]
           args:
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/etcd/data

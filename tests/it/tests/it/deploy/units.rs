@@ -21,7 +21,7 @@ fn systemd_accepts_the_units() {
             // systemd also checks that the programs exist, but they are not installed.
             let text = std::fs::read_to_string(&path).unwrap();
             let text =
-                text.replace("ExecStart=etcd\n", &format!("ExecStart={}\n", server().display())).replace(
+                text.replace("ExecStart=etcd ", &format!("ExecStart={} ", server().display())).replace(
                     "ExecStart=etcd-discovery-service",
                     &format!("ExecStart={}", discovery_service().display()),
                 );

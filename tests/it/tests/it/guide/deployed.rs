@@ -1,84 +1,214 @@
-//! Starts the members in `deploy/`. The pods of Kubernetes and the containers of the compose file find each
-//! other by name.
+//! Starts the members in `deploy/` with the files that belong together: the image with each manifest, and the units
+//! with their environment file. Pods and containers find each other by name.
 
-use std::collections::BTreeMap;
+use etcd_it::{is_go_3_4, peer_etcd};
+use etcd_testkit::{Authority, Leaf};
+use serde_json::{Value, json};
 
-use etcd_it::is_go_3_4;
-use serde_json::Value;
-
+use super::container::Container;
 use super::ground::Ground;
 use super::machines::{Machines, Running};
 use super::network::Network;
 
 const HOSTS: [&str; 3] = ["infra0", "infra1", "infra2"];
 
-/// The data directory in a volume. In this test, it is replaced by a directory of the host.
-const IN_VOLUME: &str = "/var/lib/etcd/data";
+const HEALTH: [&str; 4] = ["etcdctl", "endpoint", "health", "--cluster"];
 
 /// Also replaces a pod that has lost its volume, as described in `deploy/README.md`.
 #[test]
 fn pods_form_a_cluster() {
-    let (manifest, settings) = (read("kubernetes/statefulset.yaml"), read("kubernetes/configmap.yaml"));
-    let spec = &manifest["spec"]["template"]["spec"]["containers"][0];
-    let command = |n: usize, state: &str| {
-        let arguments: Vec<&str> = spec["args"].as_array().unwrap().iter().map(text).collect();
-        format!("ETCD_INITIAL_CLUSTER_STATE={state} etcd {}", arguments.join(" "))
-            .replace("$(POD_NAME)", &format!("etcd-{n}"))
-            .replace("$(POD_NAMESPACE)", "default")
-            .replace(IN_VOLUME, "data")
+    let (manifest, settings) = (yaml("kubernetes/statefulset.yaml"), yaml("kubernetes/configmap.yaml"));
+    let spec = &manifest["spec"]["template"]["spec"];
+    let pod = |n: usize, state: &str| {
+        pod(spec, |source| match source["fieldRef"]["fieldPath"].as_str() {
+            Some("metadata.name") => format!("etcd-{n}"),
+            Some("metadata.namespace") => "default".to_owned(),
+            _ if source["configMapKeyRef"]["key"] == "initial-cluster-state" => state.to_owned(),
+            _ => panic!("{source}"),
+        })
     };
     let names = |n: usize| vec![format!("etcd-{n}.etcd-peers"), format!("etcd-{n}.etcd-peers.default.svc")];
     let state = text(&settings["data"]["initial-cluster-state"]);
-    let Some((mut machines, mut members)) = start(names, |n| command(n, state)) else { return };
-    for host in HOSTS {
-        machines.run(host, "etcdctl endpoint health --cluster");
+    let Some(mut machines) = hosts(names) else { return };
+    let mut members = start(&mut machines, |n| pod(n, state).start());
+    for (n, host) in HOSTS.into_iter().enumerate() {
+        machines.run(host, &pod(n, state).exec(&HEALTH));
         for probe in ["startupProbe", "livenessProbe", "readinessProbe"] {
-            let path = text(&spec[probe]["httpGet"]["path"]);
-            assert_eq!(
-                machines.run(host, &format!("curl --fail --silent http://127.0.0.1:2381{path}")),
-                "ok"
-            );
+            check_probe(&machines, host, text(&spec["containers"][0][probe]["httpGet"]["path"]));
         }
     }
 
     members.remove(1).stop();
     machines.run("infra1", "rm -r data");
-    let mut refused = machines.start("infra1", &command(1, state));
+    let mut refused = machines.start("infra1", &pod(1, state).start());
     refused.wait_for_output("has already been bootstrapped");
     assert_eq!(refused.exit_code(), Some(1));
     machines.run("infra0", "etcdctl member remove $(etcdctl member list | grep etcd-1, | cut -d, -f1)");
     machines.run("infra0", "etcdctl member add etcd-1 --peer-urls=http://etcd-1.etcd-peers:2380");
     machines.run("infra1", "rm -rf data");
-    members.push(machines.start("infra1", &command(1, "existing")));
+    members.push(machines.start("infra1", &pod(1, "existing").start()));
     machines.run("infra1", "etcdctl endpoint health --cluster");
+}
+
+/// The static pod has the flags and mounts that kubeadm writes. Go's etcd has run in its directory before.
+#[test]
+fn the_image_replaces_that_of_kubeadm() {
+    let (Some(_), Some(mut machines)) = (peer_etcd(), hosts(|n| vec![format!("node{n}")])) else { return };
+    let pki = machines.directory("infra0").join("pki");
+    std::fs::create_dir(&pki).unwrap();
+    let authority = Authority::open_or_create(&pki, "ca", 1).unwrap();
+    let hosts = ["10.0.1.10", "127.0.0.1"].map(str::to_owned);
+    for name in ["server", "peer"] {
+        authority
+            .issue(&pki, name, &Leaf { common_name: "node0", hosts: &hosts, ..Leaf::default() })
+            .unwrap();
+    }
+    let flags = "--advertise-client-urls=https://10.0.1.10:2379 --cert-file=PKI/server.crt --client-cert-auth=true \
+        --data-dir=DATA --initial-advertise-peer-urls=https://10.0.1.10:2380 \
+        --initial-cluster=node0=https://10.0.1.10:2380 --key-file=PKI/server.key \
+        --listen-client-urls=https://127.0.0.1:2379,https://10.0.1.10:2379 --listen-metrics-urls=http://127.0.0.1:2381 \
+        --listen-peer-urls=https://10.0.1.10:2380 --name=node0 --peer-cert-file=PKI/peer.crt \
+        --peer-client-cert-auth=true --peer-key-file=PKI/peer.key --peer-trusted-ca-file=PKI/ca.crt \
+        --snapshot-count=10000 --trusted-ca-file=PKI/ca.crt";
+    let ctl = "etcdctl --endpoints=https://127.0.0.1:2379 --cacert=PKI/ca.crt --cert=PKI/peer.crt --key=PKI/peer.key";
+    let on_host = |words: String| words.replace("PKI", "pki").replace("DATA", "data");
+    let in_pod = |words: String| -> Vec<String> {
+        let words = words.replace("PKI", "/etc/kubernetes/pki/etcd").replace("DATA", "/var/lib/etcd");
+        words.split(' ').map(str::to_owned).collect()
+    };
+    let old = machines.start("infra0", &on_host(format!("etcd-go {flags}")));
+    machines.run("infra0", &on_host(format!("{ctl} put greeting hello")));
+    old.stop();
+
+    // kubeadm's flags for etcd 3.5, and for later versions.
+    for more in [
+        "--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s",
+        "--feature-gates=InitialCorruptCheck=true --watch-progress-notify-interval=5s",
+    ] {
+        let mounts = json!([
+            { "name": "data", "mountPath": "/var/lib/etcd" },
+            { "name": "pki", "mountPath": "/etc/kubernetes/pki/etcd" },
+        ]);
+        let container = json!({ "command": in_pod(format!("etcd {flags} {more}")), "volumeMounts": mounts });
+        let pod = pod(&json!({ "containers": [container] }), |source| panic!("{source}"));
+        let member = machines.start("infra0", &pod.start());
+        member.wait_for_output("ready to serve client requests");
+        for path in ["/livez", "/readyz"] {
+            check_probe(&machines, "infra0", path);
+        }
+        assert_eq!(
+            machines.run("infra0", &pod.exec(&in_pod(format!("{ctl} get greeting")))),
+            "greeting\nhello"
+        );
+        member.stop();
+    }
 }
 
 #[test]
 fn containers_form_a_cluster() {
-    let file = read("docker/compose.yaml");
-    let machines = start(
-        |n| vec![format!("infra{n}")],
-        |n| {
-            let environment = file["services"][format!("infra{n}")]["environment"].as_object().unwrap();
-            let variables: BTreeMap<_, _> =
-                environment.iter().map(|(name, value)| (name, text(value))).collect();
-            assert!(variables.len() > 5, "{variables:?}");
-            let variables: Vec<_> = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
-            // In the image, the data directory is in a volume.
-            format!("{} ETCD_DATA_DIR=data etcd ", variables.join(" "))
-        },
-    );
-    let Some((machines, _members)) = machines else { return };
-    let health = text(&file["services"]["infra0"]["healthcheck"]["test"][1]);
-    assert_eq!(health, "etcdctl");
-    HOSTS.iter().for_each(|host| drop(machines.run(host, "etcdctl endpoint health --cluster")));
+    let file = yaml("docker/compose.yaml");
+    let service = |n: usize| &file["services"][format!("infra{n}")];
+    let container = |n: usize| {
+        let mut container = image();
+        let environment = service(n)["environment"].as_object().unwrap();
+        container
+            .environment
+            .extend(environment.iter().map(|(name, value)| (name.clone(), text(value).into())));
+        for volume in words(&service(n)["volumes"]).unwrap() {
+            let (name, path) = volume.split_once(':').unwrap();
+            container.mounts.insert(path.to_owned(), name.to_owned());
+        }
+        container.command = words(&service(n)["command"]).unwrap_or(container.command);
+        container
+    };
+    let Some(mut machines) = hosts(|n| vec![format!("infra{n}")]) else { return };
+    let _members = start(&mut machines, |n| container(n).start());
+    for (n, host) in HOSTS.into_iter().enumerate() {
+        let check = words(&service(n)["healthcheck"]["test"]).unwrap();
+        assert_eq!(check[0], "CMD");
+        machines.run(host, &container(n).exec(&check[1..]));
+        machines.run(host, &container(n).exec(&HEALTH));
+        machines.run(host, &format!("test -f {host}/data/member/snap/db"));
+    }
 }
 
-/// Starts a member on each host. `names` returns the names by which the others find it.
-fn start(
-    names: impl Fn(usize) -> Vec<String>,
-    command: impl Fn(usize) -> String,
-) -> Option<(Machines, Vec<Running>)> {
+#[test]
+fn the_image_alone_keeps_its_data_in_the_volume() {
+    let Some(mut machines) = hosts(|n| vec![format!("infra{n}")]) else { return };
+    let _member = machines.start("infra0", &image().start());
+    machines.run("infra0", &image().exec(&HEALTH));
+    machines.run("infra0", "test -f volume/default.etcd/member/snap/db");
+}
+
+/// As under systemd, a service can only write to its state directory.
+#[test]
+fn the_units_form_a_cluster_and_save_a_backup() {
+    let unit = read("systemd/etcd.service");
+    let service = |n: usize| {
+        let mut service = image();
+        let own = read("systemd/etcd.env");
+        let own = own.lines().filter(|line| !line.starts_with('#')).map(|line| {
+            if line.starts_with("ETCD_INITIAL_CLUSTER=") {
+                return line.to_owned();
+            }
+            line.replace("infra0", HOSTS[n]).replace("10.0.1.10", &format!("10.0.1.1{n}"))
+        });
+        assert!(values(&unit, "EnvironmentFile").any(|file| file.ends_with("/etc/etcd/etcd.env")));
+        for pair in values(&unit, "Environment").map(str::to_owned).chain(own) {
+            let (name, value) = pair.split_once('=').unwrap();
+            service.environment.insert(name.to_owned(), value.to_owned());
+        }
+        let state =
+            values(&unit, "StateDirectory").map(|name| (format!("/var/lib/{name}"), "state".to_owned()));
+        (service.mounts, service.user) = (state.collect(), 2379);
+        let command = values(&unit, "ExecStart").next().unwrap().split(' ');
+        let command = command.flat_map(|word| match word.strip_prefix('$') {
+            Some(name) => service.environment[name].split_whitespace().collect(),
+            None => vec![word],
+        });
+        service.exec(&command.collect::<Vec<_>>())
+    };
+    let Some(mut machines) = hosts(|n| vec![format!("infra{n}")]) else { return };
+    let _members = start(&mut machines, service);
+    machines.run("infra0", "etcdctl endpoint health --cluster");
+
+    let backup = read("systemd/etcd-backup.service");
+    let command = values(&backup, "ExecStart").next().unwrap().replace("$$", "$").replace("%%", "%");
+    machines.run("infra0", &format!("STATE_DIRECTORY=backup {command}"));
+    machines.run("infra0", "for file in backup/*.db; do etcdutl snapshot status $file; done");
+}
+
+/// Returns the first container of a pod. `value_from` returns the value of a variable from its source.
+fn pod(spec: &Value, value_from: impl Fn(&Value) -> String) -> Container {
+    let (mut pod, container) = (image(), &spec["containers"][0]);
+    for variable in container["env"].as_array().into_iter().flatten() {
+        let value =
+            variable["value"].as_str().map_or_else(|| value_from(&variable["valueFrom"]), str::to_owned);
+        pod.environment.insert(text(&variable["name"]).to_owned(), value);
+    }
+    // A command replaces both the entry point and the command of the image.
+    if let Some(command) = words(&container["command"]) {
+        (pod.entrypoint, pod.command) = (command, Vec::new());
+    }
+    pod.command = words(&container["args"]).unwrap_or(pod.command);
+    for word in pod.entrypoint.iter_mut().chain(&mut pod.command) {
+        for (name, value) in &pod.environment {
+            *word = word.replace(&format!("$({name})"), value);
+        }
+    }
+    for mount in container["volumeMounts"].as_array().unwrap() {
+        pod.mounts.insert(text(&mount["mountPath"]).to_owned(), text(&mount["name"]).to_owned());
+    }
+    pod.user = spec["securityContext"]["runAsUser"].as_u64().unwrap_or_default();
+    pod
+}
+
+fn check_probe(machines: &Machines, host: &str, path: &str) {
+    assert_eq!(machines.run(host, &format!("curl --fail --silent http://127.0.0.1:2381{path}")), "ok");
+}
+
+/// Creates the hosts. `names` returns the names by which the others find one.
+fn hosts(names: impl Fn(usize) -> Vec<String>) -> Option<Machines> {
     if is_go_3_4() {
         return None;
     }
@@ -89,17 +219,38 @@ fn start(
     for (n, host) in HOSTS.iter().enumerate() {
         network.add_names(host, &names(n));
     }
-    let mut machines = Machines::new(Ground::Namespaces(network));
+    let machines = Machines::new(Ground::Namespaces(network));
     machines.use_own_tools();
-    let members = HOSTS.iter().enumerate().map(|(n, host)| machines.start(host, &command(n))).collect();
-    Some((machines, members))
+    Some(machines)
 }
 
-fn read(path: &str) -> Value {
-    let path = format!("{}/../../deploy/{path}", env!("CARGO_MANIFEST_DIR"));
-    serde_saphyr::from_str(&std::fs::read_to_string(path).unwrap()).unwrap()
+/// Starts a member on each host.
+fn start(machines: &mut Machines, script: impl Fn(usize) -> String) -> Vec<Running> {
+    HOSTS.iter().enumerate().map(|(n, host)| machines.start(host, &script(n))).collect()
+}
+
+fn image() -> Container {
+    Container::of_image(&read("docker/Dockerfile"))
+}
+
+/// Returns the values of a key in a unit.
+fn values<'a>(unit: &'a str, key: &'a str) -> impl Iterator<Item = &'a str> {
+    unit.lines().filter_map(move |line| line.strip_prefix(key)?.strip_prefix('='))
+}
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(format!("{}/../../deploy/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}
+
+fn yaml(path: &str) -> Value {
+    serde_saphyr::from_str(&read(path)).unwrap()
 }
 
 fn text(value: &Value) -> &str {
     value.as_str().expect("a text")
+}
+
+/// Returns a list of texts, or `None` if the key is missing.
+fn words(value: &Value) -> Option<Vec<String>> {
+    serde_json::from_value(value.clone()).expect("a list of texts")
 }

@@ -4,6 +4,7 @@
 //! 127.0.2.10, .11 and .12. Names, flags, ports, token and order are those of the guide.
 
 mod commands;
+mod container;
 mod deployed;
 mod document;
 mod errors;
