@@ -15,9 +15,12 @@ const MIRROR: &str = "http://deb.debian.org/debian";
 const KEYS: &str = "/usr/share/keyrings/debian-archive-keyring.gpg";
 const PACKAGES: [&str; 2] = ["etcd-server", "etcd-client"];
 
+/// The name under which the package of the server is kept, for the tests of our own package.
+pub(crate) const SERVER_PACKAGE: &str = "etcd-server.deb";
+
 pub(crate) fn run() -> anyhow::Result<ExitCode> {
     let directory = directory(&crate::metadata::read()?)?;
-    if find(&directory).is_none() {
+    if find(&directory).is_none() || !directory.join(SERVER_PACKAGE).is_file() {
         fetch(&directory).context("cannot fetch etcd from Debian")?;
     }
     let Some(server) = find(&directory) else { bail!("Debian's package has no etcd") };
@@ -63,6 +66,9 @@ fn fetch(directory: &Path) -> anyhow::Result<()> {
             let mut unpack = Command::new("dpkg-deb");
             unpack.arg("--extract").arg(&path).arg(&programs);
             check(unpack)?;
+            if path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("etcd-server_")) {
+                fs::copy(&path, programs.join(SERVER_PACKAGE))?;
+            }
         }
     }
     if directory.exists() {

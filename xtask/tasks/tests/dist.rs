@@ -62,7 +62,7 @@ fn a_release_has_all_files() {
     assert!(read("DEPENDENCIES.txt").contains("\nredb 4."));
 
     let server = output("dpkg-deb", &["--contents", &find("server")], directory.path());
-    for file in ["./usr/bin/etcd\n", "./lib/systemd/system/etcd.service\n", "./etc/etcd/etcd.env\n"] {
+    for file in ["./usr/bin/etcd\n", "./lib/systemd/system/etcd.service\n", "/deploy/systemd/etcd.env\n"] {
         assert!(server.contains(file), "{file} is missing: {server}");
     }
     output("dpkg-deb", &["--info", &find("client")], directory.path());

@@ -23,22 +23,12 @@ struct Package {
     scripts: &'static [(&'static str, &'static str)],
 }
 
-/// Creates the user of the service. The service is not started, because its configuration has example addresses.
-const INSTALL_SERVER: &str = "#!/bin/sh
-set -e
-if [ \"$1\" = configure ]; then
-    getent passwd etcd >/dev/null ||
-        adduser --quiet --system --group --home /var/lib/etcd --no-create-home etcd
-    [ ! -d /run/systemd/system ] || systemctl daemon-reload
-fi
-";
-
-const REMOVE_SERVER: &str = "#!/bin/sh
-set -e
-if [ \"$1\" = remove ] && [ -d /run/systemd/system ]; then
-    systemctl disable --now etcd.service etcd-backup.timer
-fi
-";
+/// Returns a script of the server's package, after the functions that all of them have.
+macro_rules! server_script {
+    ($name:literal) => {
+        ($name, concat!(include_str!("debian/common.sh"), include_str!(concat!("debian/", $name, ".sh"))))
+    };
+}
 
 const INSTALL_SERVICE: &str = "#!/bin/sh
 set -e
@@ -66,18 +56,25 @@ const PACKAGES: [Package; 3] = [
             ("etcd", "usr/bin/etcd"),
             ("man/etcd.1", "usr/share/man/man1/etcd.1"),
             ("deploy/systemd/etcd.service", "lib/systemd/system/etcd.service"),
+            // See `restore_unit` in the script `postinst`.
+            ("deploy/systemd/etcd.service", "usr/share/etcd-rs-server/etcd.service"),
             ("deploy/systemd/etcd-backup.service", "lib/systemd/system/etcd-backup.service"),
             ("deploy/systemd/etcd-backup.timer", "lib/systemd/system/etcd-backup.timer"),
-            ("deploy/systemd/etcd.env", "etc/etcd/etcd.env"),
             ("docs", "usr/share/doc/etcd-rs-server/docs"),
             ("deploy", "usr/share/doc/etcd-rs-server/deploy"),
         ],
-        scripts: &[("postinst", INSTALL_SERVER), ("prerm", REMOVE_SERVER)],
+        scripts: &[
+            server_script!("preinst"),
+            server_script!("postinst"),
+            server_script!("prerm"),
+            server_script!("postrm"),
+        ],
     },
     Package {
         name: "etcd-rs-client",
         about: "distributed key-value store: command-line tools",
-        fields: &["Provides: etcd-client", "Conflicts: etcd-client", "Replaces: etcd-client"],
+        // Debian has `etcdutl` in the package of the server.
+        fields: &["Provides: etcd-client", "Conflicts: etcd-client", "Replaces: etcd-client, etcd-server"],
         files: &[
             ("etcdctl", "usr/bin/etcdctl"),
             ("etcdutl", "usr/bin/etcdutl"),
@@ -159,15 +156,6 @@ fn write_control(package: &Package, root: &Path, version: &str, architecture: &s
         if fields.is_empty() { "" } else { "\n" },
     );
     fs::write(control.join("control"), text)?;
-    let settings: Vec<String> = package
-        .files
-        .iter()
-        .filter(|(_, to)| to.starts_with("etc/"))
-        .map(|(_, to)| format!("/{to}\n"))
-        .collect();
-    if !settings.is_empty() {
-        fs::write(control.join("conffiles"), settings.concat())?;
-    }
     for (name, script) in package.scripts {
         let path = control.join(name);
         fs::write(&path, script)?;
@@ -175,3 +163,6 @@ fn write_control(package: &Package, root: &Path, version: &str, architecture: &s
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;
