@@ -13,7 +13,7 @@ use etcd_discovery_service::{
 };
 use etcd_http::{Routes, Workers};
 use etcd_net::{Address, ListenOptions, listen};
-use etcd_server::logging::{self, Format, Output};
+use etcd_telemetry::logging::{self, Format, Output};
 use etcd_tls::{Acceptor, Pair, Tls, reload_changed_files};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use etcd_server::heap::Recorded;
+use etcd_telemetry::profiles::heap::Recorded;
 use mimalloc::MiMalloc;
 
 #[global_allocator]

@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use etcd_api::{Api, Replica, Surface};
 use etcd_http::Workers;
+use etcd_telemetry::profiles;
+use etcd_telemetry::traces::Traces;
 use prometheus_client::registry::Registry;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -12,13 +14,12 @@ use tracing::info;
 use crate::engine::Engine;
 use crate::listeners::ClientPort;
 use crate::membership::metrics::register_cluster;
+use crate::process;
 use crate::settings::ClientSettings;
 use crate::start_error::StartError;
 use crate::tls::{self, MemberTls};
-use crate::traces::Traces;
 #[cfg(feature = "v2")]
 use crate::v2::surface::ServerV2;
-use crate::{process, profiles};
 
 /// The maximum number of threads for client connections.
 const MAX_WORKERS: usize = 8;

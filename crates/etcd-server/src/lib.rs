@@ -32,17 +32,14 @@ mod machine;
 mod membership;
 mod replica;
 mod space;
+mod spans;
 mod v2;
 mod versions;
 
-mod causes;
 pub mod check;
 mod listeners;
-pub mod logging;
 mod process;
-mod profiles;
 mod tls;
-mod traces;
 mod watchdog;
 
 pub use auth::TokenError;
@@ -51,11 +48,9 @@ pub use disk::log::LogOpenError;
 pub use listeners::ListenError;
 pub use member::{Ended, Member};
 pub use process::{DescriptorLimit, MemoryLock, cores, default_host};
-pub use profiles::{heap, profile_routes};
 pub use settings::log_settings;
 pub use start_error::StartError;
 pub use tls::TlsError;
-pub use traces::TracesError;
 
 /// The version of etcd whose API this server implements. Clients get this version; peers get that of the cluster.
 pub const API_VERSION: &str = "3.7.1";

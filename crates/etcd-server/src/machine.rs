@@ -11,6 +11,7 @@ use etcd_failpoints::{Place, reach};
 use etcd_membership::{Member, MemberId};
 use etcd_proto::raftpb::{ConfChange, ConfState, Entry, SnapshotMetadata};
 use etcd_storage::Storage;
+use etcd_telemetry::with_causes;
 use etcd_transport::Transport;
 use etcd_watch::Hub;
 use prometheus_client::metrics::gauge::Gauge;
@@ -18,7 +19,6 @@ use tokio::sync::{Notify, watch};
 use tracing::{error, info, warn};
 
 use crate::auth::Authenticator;
-use crate::causes::with_causes;
 use crate::disk::data_dir::DataDir;
 use crate::machine::slow_apply::SlowApply;
 use crate::peers::node::Mismatch;

@@ -9,9 +9,9 @@ use std::process::ExitCode;
 
 use etcd_config::help::Versions;
 use etcd_config::{Config, Failure, Invocation, LogFormat, LogLevel, Notice, help};
-use etcd_server::heap;
-use etcd_server::logging::{self, Format, LogError, Output, Rotation};
-use etcd_server::{API_VERSION, Ended, Member, cores, default_host, log_settings, profile_routes};
+use etcd_server::{API_VERSION, Ended, Member, cores, default_host, log_settings};
+use etcd_telemetry::logging::{self, Format, LogError, Output, Rotation};
+use etcd_telemetry::profiles::{self, heap};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing::level_filters::LevelFilter;
 use tracing::{error, info, warn};
@@ -44,7 +44,7 @@ fn main() -> ExitCode {
         let start_log = |level| logging::init(level, Format::Json, &[Output::Stderr]);
         let start_profiles = || {
             heap::start();
-            Some(profile_routes())
+            Some(etcd_http::Routes(profiles::router()))
         };
         return ExitCode::from(etcd_proxy::run(arguments, start_log, start_profiles, shutdown_signal()));
     }

@@ -69,31 +69,6 @@ pub(crate) fn extend_start_timeout() {
     }
 }
 
-/// Returns the command line of the process without secrets.
-pub(crate) fn command_line() -> Vec<String> {
-    without_secrets(std::env::args())
-}
-
-/// Flags whose values can contain a password.
-const SECRET_FLAGS: [&str; 3] = ["discovery-password", "discovery-user", "discovery-proxy"];
-
-fn without_secrets(arguments: impl Iterator<Item = String>) -> Vec<String> {
-    let mut is_value = false;
-    let hidden = arguments.map(|argument| {
-        if std::mem::take(&mut is_value) {
-            return "***".to_owned();
-        }
-        let flag = argument.trim_start_matches('-');
-        let (name, value) = flag.split_once('=').map_or((flag, None), |(name, value)| (name, Some(value)));
-        if !argument.starts_with('-') || !SECRET_FLAGS.contains(&name) {
-            return argument;
-        }
-        is_value = value.is_none();
-        value.map_or_else(|| argument.clone(), |_| format!("--{name}=***"))
-    });
-    hidden.collect()
-}
-
 /// Returns the address that this host uses for connections to other hosts, if there is one. No packet is sent:
 /// connecting a datagram socket only selects a route. The destination is an address that is reserved for
 /// documentation.
@@ -107,19 +82,4 @@ pub fn default_host() -> Option<String> {
 /// Returns the number of cores that this process may use, at least 1.
 pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::without_secrets;
-
-    #[test]
-    fn secrets_are_not_in_the_command_line() {
-        let given =
-            "etcd --name=a --discovery-user=u:p --discovery-password p -discovery-proxy=http://u:p@h data";
-        let shown = without_secrets(given.split(' ').map(str::to_owned)).join(" ");
-        let expected =
-            "etcd --name=a --discovery-user=*** --discovery-password *** --discovery-proxy=*** data";
-        assert_eq!(shown, expected);
-    }
 }

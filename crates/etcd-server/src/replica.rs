@@ -36,6 +36,7 @@ use etcd_proto::etcdserverpb::{
     TxnResponse, request_op,
 };
 use etcd_storage::Storage;
+use etcd_telemetry::traces::Step;
 use etcd_transport::{PeerClient, Transport};
 use etcd_watch::Hub;
 use opentelemetry::KeyValue;
@@ -56,7 +57,7 @@ use crate::replica::request_id::RequestIds;
 use crate::replica::waiters::{Applied, Waiters};
 use crate::space::quota::Quota;
 use crate::space::rewrites::Rewrites;
-use crate::traces::Step;
+use crate::spans;
 
 /// The first cluster version with a storage version.
 const FIRST_STORAGE_VERSION: ClusterVersion = ClusterVersion::new(3, 6);
@@ -178,7 +179,7 @@ impl ServerReplica {
     }
 
     async fn read_txn(&self, caller: &Caller, request: TxnRequest) -> Result<Answer<TxnResponse>, Error> {
-        let mut step = Step::txn(&request, true);
+        let mut step = spans::txn(&request, true);
         self.barrier(is_serializable(&request)).await?;
         if !is_serializable(&request) {
             step.event(UP_TO_DATE);
@@ -214,7 +215,7 @@ impl ServerReplica {
 #[async_trait]
 impl Replica for ServerReplica {
     async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Answer<EncodedRange>, Error> {
-        let mut step = Step::range(&request);
+        let mut step = spans::range(&request);
         self.barrier(request.serializable).await?;
         if !request.serializable {
             step.event(UP_TO_DATE);
@@ -225,7 +226,7 @@ impl Replica for ServerReplica {
     }
 
     async fn permit_range(&self, caller: &Caller, request: &RangeRequest) -> Result<(), Error> {
-        let mut step = Step::range(request);
+        let mut step = spans::range(request);
         self.barrier(request.serializable).await?;
         if !request.serializable {
             step.event(UP_TO_DATE);
@@ -238,7 +239,7 @@ impl Replica for ServerReplica {
         caller: &Caller,
         request: RangeRequest,
     ) -> Result<Option<Box<dyn RangeCursor>>, Error> {
-        let mut step = Step::range(&request);
+        let mut step = spans::range(&request);
         self.barrier(request.serializable).await?;
         if !request.serializable {
             step.event(UP_TO_DATE);

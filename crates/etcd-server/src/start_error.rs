@@ -5,17 +5,17 @@ use std::path::PathBuf;
 use etcd_bootstrap::BootstrapError;
 use etcd_convert::ConvertError;
 use etcd_membership::MemberId;
+use etcd_telemetry::traces::TracesError;
+use etcd_telemetry::with_causes;
 use etcd_transport::UrlError;
 
 use crate::auth::TokenError;
-use crate::causes::with_causes;
 use crate::disk::conversion;
 use crate::disk::data_dir::DataDirError;
 use crate::disk::log::LogOpenError;
 use crate::listeners::ListenError;
 use crate::process::{DescriptorLimit, MemoryLock};
 use crate::tls::TlsError;
-use crate::traces::TracesError;
 
 /// A member cannot start.
 #[derive(Debug, thiserror::Error)]

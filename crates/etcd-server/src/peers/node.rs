@@ -9,12 +9,12 @@ use etcd_consensus::{Raft, SubmitError};
 use etcd_membership::{ClusterId, Member, MemberId};
 use etcd_metrics::{Histogram, doubled};
 use etcd_proto::raftpb::Message;
+use etcd_telemetry::with_causes;
 use etcd_transport::{Node, ReceiveError};
 use prometheus_client::registry::Registry;
 use tokio::sync::watch;
 use tracing::warn;
 
-use crate::causes::with_causes;
 use crate::disk::data_dir::DataDir;
 use crate::membership::foreign_peers::ForeignPeers;
 use crate::replica::storage_version;

@@ -13,9 +13,9 @@ use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
 use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
 use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType};
 use etcd_storage::{Bucket, DefragmentError, Defragmented, Size, Storage};
+use etcd_telemetry::with_causes;
 use tracing::{info, warn};
 
-use crate::causes::with_causes;
 use crate::replica::backup::Backup;
 use crate::replica::errors::unexpected;
 use crate::replica::{ServerReplica, storage_version};

@@ -15,7 +15,7 @@ use crate::replica::ServerReplica;
 use crate::replica::errors::{apply_error, submit_error};
 use crate::replica::waiters::{Applied, Waiting};
 use crate::space::rewrites::rewritten_keys;
-use crate::traces::Step;
+use crate::spans;
 
 impl ServerReplica {
     /// Proposes a request of the caller, and waits until this member has applied it.
@@ -84,7 +84,7 @@ impl ServerReplica {
     pub(crate) async fn submit(&self, who: Option<Identity>, request: Request) -> Result<Outcome, Error> {
         let inner = &*self.0;
         let id = inner.ids.next();
-        let mut step = Step::proposal(&request);
+        let mut step = spans::proposal(&request);
         let has_priority = inner.options.prefers_revocations && matches!(request, Request::LeaseRevoke(_));
         let entry = Envelope { id, who, request }.encode();
         if entry.len() > inner.options.max_request_bytes {

@@ -8,7 +8,6 @@ use etcd_http::{Http2Options, WhenFull};
 use tracing::warn;
 
 use crate::membership::metrics::Gate;
-use crate::process;
 
 /// The minimum of `--watch-progress-notify-interval`, as in etcd.
 const MIN_WATCH_PROGRESS: Duration = Duration::from_millis(100);
@@ -60,7 +59,7 @@ impl ClientSettings {
         options.stops_serving_to_defragment = self.stops_serving_to_defragment;
         options.cors.clone_from(&self.cors);
         options.host_whitelist.clone_from(&self.host_whitelist);
-        options.command_line = process::command_line();
+        options.command_line = etcd_telemetry::command_line();
         options.warning_unary_request_duration = self.warning_unary_request_duration;
         options.election_timeout = self.election_timeout;
         options.watch_progress_interval =

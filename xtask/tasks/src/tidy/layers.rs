@@ -65,12 +65,21 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
         ],
     ),
     (5, "etcd-v2api", &["etcd-proto", "etcd-membership", "etcd-metrics", "etcd-v2store", "etcd-api"]),
+    (5, "etcd-telemetry", &["etcd-net", "etcd-config", "etcd-api"]),
     (6, "etcd-server", ANY_BELOW),
     (6, "etcdutl", ANY_BELOW),
     (
         7,
         "etcd-discovery-service",
-        &["etcd-metrics", "etcd-tls", "etcd-net", "etcd-http", "etcd-config", "etcd-api", "etcd-server"],
+        &[
+            "etcd-metrics",
+            "etcd-tls",
+            "etcd-net",
+            "etcd-http",
+            "etcd-config",
+            "etcd-telemetry",
+            "etcd-server",
+        ],
     ),
 ];
 

@@ -12,11 +12,10 @@ use axum::Router;
 use axum::extract::Query;
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::any;
-use etcd_http::Routes;
 use http::{StatusCode, header};
 use serde::Deserialize;
 
-use crate::process;
+use crate::command_line;
 use cpu::ProfileError;
 
 /// The duration of a profile if the request does not contain one.
@@ -39,21 +38,16 @@ const NO_HEAP: &str =
 const NO_GO: &str =
     "This server has no Go runtime, and so no such profile. /debug/pprof/ lists the others.\n";
 
-/// The routes below `/debug/pprof/`.
-pub(crate) fn router() -> Router {
+/// Returns the routes below `/debug/pprof/`.
+pub fn router() -> Router {
     Router::new()
         .route("/debug/pprof/", any(async || INDEX))
-        .route("/debug/pprof/cmdline", any(async || process::command_line().join("\0")))
+        .route("/debug/pprof/cmdline", any(async || command_line().join("\0")))
         .route("/debug/pprof/profile", any(profile))
         // Profiles contain the names of their functions.
         .route("/debug/pprof/symbol", any(async || "num_symbols: 0\n"))
         .route("/debug/pprof/heap", any(memory))
         .route("/debug/pprof/{*other}", any(async || (StatusCode::NOT_FOUND, NO_GO)))
-}
-
-/// Returns the pages below `/debug/pprof/`, for a port without the API of a member.
-pub fn profile_routes() -> Routes {
-    Routes(router())
 }
 
 #[derive(Deserialize)]

@@ -28,7 +28,7 @@ use tonic::Code;
 use tonic::transport::Channel;
 use tracing::{info, warn};
 
-pub(crate) use step::Step;
+pub use step::Step;
 use step::StepTracer;
 
 /// The maximum time to send the remaining spans when the member stops.
@@ -68,7 +68,7 @@ fn exporter(address: &str) -> Result<SpanExporter, Box<dyn Error + Send + Sync>>
 }
 
 /// The tracer of a member.
-pub(crate) struct Traces(SdkTracerProvider);
+pub struct Traces(SdkTracerProvider);
 
 impl Traces {
     /// Starts to collect spans if the flags enable it. The connection is opened when there are spans to send.
@@ -79,7 +79,7 @@ impl Traces {
     /// # Source
     /// etcd `server/embed/config_tracing.go`.
     #[deny(unused_variables)]
-    pub(crate) fn start(flags: &Tracing) -> Result<Option<Self>, TracesError> {
+    pub fn start(flags: &Tracing) -> Result<Option<Self>, TracesError> {
         let Tracing { enable, address, service_name, instance_id, sampling_rate } = flags;
         if !enable {
             return Ok(None);
@@ -100,12 +100,12 @@ impl Traces {
     }
 
     /// Returns a tracer for calls.
-    pub(crate) fn tracer(&self) -> Arc<dyn ApiTracer> {
+    pub fn tracer(&self) -> Arc<dyn ApiTracer> {
         Arc::new(Calls { tracer: self.0.tracer("etcd"), propagator: TraceContextPropagator::new() })
     }
 
     /// Sends the remaining spans, for a limited time.
-    pub(crate) async fn stop(self) {
+    pub async fn stop(self) {
         let stopped =
             tokio::task::spawn_blocking(move || self.0.shutdown_with_timeout(SHUTDOWN_TIMEOUT)).await;
         if let Ok(Err(error)) = stopped {
