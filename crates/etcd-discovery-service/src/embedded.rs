@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use etcd_config::Invocation;
-use etcd_server::{Ended, Member, StartError};
+use etcd_server::{ExitReason, Member, StartError};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tracing::info;
@@ -36,7 +36,7 @@ pub enum EmbeddedError {
 #[derive(Debug)]
 pub struct EmbeddedMember {
     stop: oneshot::Sender<()>,
-    running: JoinHandle<Ended>,
+    running: JoinHandle<ExitReason>,
     client_url: String,
 }
 

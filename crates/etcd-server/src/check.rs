@@ -11,7 +11,6 @@ use std::fmt::Write as _;
 
 use etcd_config::{Config, Failure, Inspection, Setting, Source, flags, help};
 
-use crate::auth::Tokens;
 use crate::disk::{conversion, log};
 use crate::origin::probe::check_initial_cluster;
 use crate::process;
@@ -95,7 +94,7 @@ async fn start_mistakes(config: &Config, settings: &Settings, is_first_start: bo
         mistakes.extend(check_initial_cluster(&settings.origin).await);
     }
     mistakes.extend(config.check_listeners().err().map(StartError::from));
-    let tokens = Tokens::new(&settings.engine.auth_token, settings.engine.auth_token_ttl);
+    let tokens = settings.tokens.load();
     mistakes.extend(tokens.err().map(StartError::from));
     mistakes.extend(settings.tls.mistakes(is_first_start).into_iter().map(StartError::from));
     mistakes

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use etcd_api::{Api, Replica, Surface};
+use etcd_api::{Api, Surface};
 use etcd_http::Workers;
+use etcd_replica::Engine;
 use etcd_telemetry::profiles;
 use etcd_telemetry::traces::Traces;
 use prometheus_client::registry::Registry;
@@ -11,15 +12,11 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
-use crate::engine::Engine;
 use crate::listeners::ClientPort;
-use crate::membership::metrics::register_cluster;
 use crate::process;
 use crate::settings::ClientSettings;
 use crate::start_error::StartError;
 use crate::tls::{self, MemberTls};
-#[cfg(feature = "v2")]
-use crate::v2::surface::ServerV2;
 
 /// The maximum number of threads for client connections.
 const MAX_WORKERS: usize = 8;
@@ -68,14 +65,14 @@ impl Clients {
         ports: ClientPorts,
         mut registry: Registry,
     ) -> Self {
-        let replica: Arc<dyn Replica> = Arc::new(engine.replica.clone());
+        let replica = engine.replica();
         let api_metrics = etcd_api::metrics::Metrics::register_as(&mut registry, settings.metrics_detail());
         etcd_api::metrics::register_member(&mut registry, Arc::clone(&replica));
         etcd_metrics::register_process(&mut registry);
         tls::register(&mut registry, ports.tls.clone());
-        register_cluster(&mut registry, engine.replica.clone(), settings.gates.clone());
+        engine.register_cluster_metrics(&mut registry, settings.gates.clone());
         #[cfg(feature = "v2")]
-        let v2 = v2_router(&mut registry, engine, &replica);
+        let v2 = v2_router(&mut registry, engine);
 
         let mut api = Api::new(replica, settings.api(), api_metrics, Arc::new(registry));
         #[cfg(feature = "v2")]
@@ -142,9 +139,8 @@ impl Clients {
 
 /// Returns the routes of the v2 API, and registers its metrics.
 #[cfg(feature = "v2")]
-fn v2_router(registry: &mut Registry, engine: &Engine, replica: &Arc<dyn Replica>) -> axum::Router {
-    let keys: Arc<dyn etcd_v2api::V2> =
-        Arc::new(ServerV2::new(engine.replica.clone(), engine.v2_keys.clone()));
+fn v2_router(registry: &mut Registry, engine: &Engine) -> axum::Router {
+    let keys = engine.v2();
     let requests = etcd_v2api::register_metrics(registry, Arc::clone(&keys));
-    etcd_v2api::router(Arc::clone(replica), keys, etcd_v2api::V2Options::default(), requests)
+    etcd_v2api::router(engine.replica(), keys, etcd_v2api::V2Options::default(), requests)
 }

@@ -10,10 +10,10 @@ use std::time::Duration;
 use etcd_apply::{ClusterState, Machine};
 use etcd_bootstrap::InitialCluster;
 use etcd_membership::{Cluster, ClusterId, MemberId};
+use etcd_replica::{Identity, Stored};
 use etcd_storage::Storage;
 use tracing::{info, warn};
 
-use crate::disk::data_dir::DataDir;
 use crate::disk::force_new_cluster::make_only_member;
 use crate::disk::log::{LogOpenError, OpenLog};
 use crate::origin::{self, Origin};
@@ -36,93 +36,66 @@ pub(crate) struct DiskSettings {
     pub(crate) machine: etcd_apply::Options,
 }
 
-/// The opened WAL and database. No threads of Raft are running yet.
-pub(crate) struct Disk {
-    pub(crate) identity: Identity,
-    pub(crate) paths: DataDir,
-    pub(crate) storage: Storage,
-    pub(crate) machine: Machine,
-    pub(crate) log: OpenLog,
-    /// The members according to the state machine.
-    pub(crate) cluster: ClusterState,
-}
-
-/// The id of a member, and its cluster before it has received messages of other members.
-#[derive(Debug, Clone)]
-pub(crate) struct Identity {
-    pub(crate) member_id: MemberId,
-    /// The id of the cluster, and the members to connect to at the start.
-    pub(crate) initial: Cluster,
-    /// Whether the member already had a leader before this start.
-    pub(crate) has_worked: bool,
-}
-
-impl Identity {
-    pub(crate) fn cluster_id(&self) -> ClusterId {
-        self.initial.id()
+/// Converts a member of Go's etcd, creates the directories, and opens the database and the WAL in them.
+///
+/// # Errors
+/// [`StartError`] if one of them cannot be used.
+pub(crate) async fn open(origin: Origin, settings: &Settings) -> Result<Stored, StartError> {
+    conversion::run(settings)?;
+    settings.paths.prepare()?;
+    match origin {
+        Origin::Flags(initial) => create(settings, initial),
+        Origin::Log => reopen(settings).await,
     }
 }
 
-impl Disk {
-    /// Converts a member of Go's etcd, creates the directories, and opens the database and the WAL in them.
-    ///
-    /// # Errors
-    /// [`StartError`] if one of them cannot be used.
-    pub(crate) async fn open(origin: Origin, settings: &Settings) -> Result<Self, StartError> {
-        conversion::run(settings)?;
-        settings.paths.prepare()?;
-        match origin {
-            Origin::Flags(initial) => Self::create(settings, initial),
-            Origin::Log => Self::reopen(settings).await,
-        }
-    }
+fn create(settings: &Settings, initial: InitialCluster) -> Result<Stored, StartError> {
+    let cluster = ClusterState::new(Cluster::new(initial.cluster_id, []));
+    let (storage, machine) = open_machine(settings, &cluster)?;
+    let log = log::begin(&settings.paths.wal, settings.disk.wal, &initial)?;
+    let identity = Identity {
+        member_id: initial.local_id,
+        initial: Cluster::new(initial.cluster_id, initial.members),
+        has_worked: false,
+    };
+    let OpenLog { wal, recovered, .. } = log;
+    Ok(Stored { identity, snap_dir: settings.paths.snap.clone(), storage, machine, cluster, wal, recovered })
+}
 
-    fn create(settings: &Settings, initial: InitialCluster) -> Result<Self, StartError> {
-        let cluster = ClusterState::new(Cluster::new(initial.cluster_id, []));
-        let (storage, machine) = open_machine(settings, &cluster)?;
-        let log = log::begin(&settings.paths.wal, settings.disk.wal, &initial)?;
-        let identity = Identity {
-            member_id: initial.local_id,
-            initial: Cluster::new(initial.cluster_id, initial.members),
-            has_worked: false,
-        };
-        Ok(Self { identity, paths: settings.paths.clone(), storage, machine, log, cluster })
+async fn reopen(settings: &Settings) -> Result<Stored, StartError> {
+    let paths = &settings.paths;
+    info!(wal_dir = %paths.wal.display(), "server has already been initialized; the initial-* flags are ignored");
+    paths.require_database()?;
+    // The log contains the id of the cluster. The database must be opened first: the log is read from its applied
+    // index.
+    let cluster = ClusterState::new(Cluster::new(ClusterId::new(0), []));
+    let (storage, machine) = open_machine(settings, &cluster)?;
+    let mut log = log::reopen(&paths.wal, settings.disk.wal, &machine)?;
+    if log::is_blank(&log) {
+        warn!("the log is empty: the first start was interrupted and is repeated");
+        drop(log);
+        log::discard(&paths.wal)?;
+        drop((storage, machine));
+        return create(settings, origin::resolve(settings).await?);
     }
-
-    async fn reopen(settings: &Settings) -> Result<Self, StartError> {
-        let paths = &settings.paths;
-        info!(wal_dir = %paths.wal.display(), "server has already been initialized; the initial-* flags are ignored");
-        paths.require_database()?;
-        // The log contains the id of the cluster. The database must be opened first: the log is read from its applied
-        // index.
-        let cluster = ClusterState::new(Cluster::new(ClusterId::new(0), []));
-        let (storage, machine) = open_machine(settings, &cluster)?;
-        let mut log = log::reopen(&paths.wal, settings.disk.wal, &machine)?;
-        if log::is_blank(&log) {
-            warn!("the log is empty: the first start was interrupted and is repeated");
-            drop(log);
-            log::discard(&paths.wal)?;
-            drop((storage, machine));
-            return Self::create(settings, origin::resolve(settings).await?);
+    let cluster_id = ClusterId::new(log.metadata.cluster_id);
+    cluster.name(cluster_id);
+    if settings.disk.force_new_cluster {
+        let member_id = MemberId::new(log.metadata.node_id);
+        if cluster.get().is_removed(member_id) {
+            return Err(StartError::ForceRemoved { member_id });
         }
-        let cluster_id = ClusterId::new(log.metadata.cluster_id);
-        cluster.name(cluster_id);
-        if settings.disk.force_new_cluster {
-            let member_id = MemberId::new(log.metadata.node_id);
-            if cluster.get().is_removed(member_id) {
-                return Err(StartError::ForceRemoved { member_id });
-            }
-            make_only_member(&mut log, &settings.peers.advertise_urls).map_err(LogOpenError::from)?;
-        }
-        let known = cluster.members();
-        let members = if known.is_empty() { log::founding_members(&log.recovered.entries) } else { known };
-        let identity = Identity {
-            member_id: MemberId::new(log.metadata.node_id),
-            initial: Cluster::new(cluster_id, members),
-            has_worked: log.recovered.hard_state.term > 1,
-        };
-        Ok(Self { identity, paths: paths.clone(), storage, machine, log, cluster })
+        make_only_member(&mut log, &settings.peers.advertise_urls).map_err(LogOpenError::from)?;
     }
+    let known = cluster.members();
+    let members = if known.is_empty() { log::founding_members(&log.recovered.entries) } else { known };
+    let identity = Identity {
+        member_id: MemberId::new(log.metadata.node_id),
+        initial: Cluster::new(cluster_id, members),
+        has_worked: log.recovered.hard_state.term > 1,
+    };
+    let OpenLog { wal, recovered, .. } = log;
+    Ok(Stored { identity, snap_dir: paths.snap.clone(), storage, machine, cluster, wal, recovered })
 }
 
 fn open_machine(settings: &Settings, cluster: &ClusterState) -> Result<(Storage, Machine), StartError> {

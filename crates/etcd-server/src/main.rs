@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use etcd_config::help::Versions;
 use etcd_config::{Config, Failure, Invocation, LogFormat, LogLevel, Notice, help};
-use etcd_server::{API_VERSION, Ended, Member, cores, default_host, log_settings};
+use etcd_server::{API_VERSION, ExitReason, Member, cores, default_host, log_settings};
 use etcd_telemetry::logging::{self, Format, LogError, Output, Rotation};
 use etcd_telemetry::profiles::{self, heap};
 use tokio::signal::unix::{SignalKind, signal};
@@ -144,14 +144,14 @@ async fn serve(config: &Config) -> ExitCode {
         }
     };
     match member.run(shutdown_signal()).await {
-        Ended::Stopped => ExitCode::SUCCESS,
-        Ended::Removed => {
+        ExitReason::Stopped => ExitCode::SUCCESS,
+        ExitReason::Removed => {
             warn!("the member has been permanently removed from the cluster");
             warn!(data_dir = %config.data_dir.display(), "data-dir used by this member must be removed");
             eprintln!("etcd: the member has been permanently removed from the cluster");
             ExitCode::SUCCESS
         }
-        Ended::Failed(reason) => {
+        ExitReason::Failed(reason) => {
             error!(error = reason, "etcd stops");
             eprintln!("etcd: {reason}");
             ExitCode::FAILURE

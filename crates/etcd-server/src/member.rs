@@ -1,46 +1,25 @@
 //! A member: starts, runs and stops.
 
-use std::convert::Infallible;
-
 use etcd_config::Config;
 use etcd_membership::{ClusterId, MemberId};
+use etcd_replica::{Engine, ExitReason};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 
 use crate::clients::Clients;
-use crate::disk::Identity;
-use crate::duties::{self, DutySettings};
-use crate::engine::Engine;
-use crate::leadership::fast_forward::fast_forward;
-use crate::leadership::handover::hand_over;
-use crate::membership::mismatch::wait_for_mismatch;
-use crate::membership::publish::publish;
-use crate::membership::waiting::report_waiting;
 use crate::peers::Peers;
 use crate::start_error::StartError;
 use crate::tls::MemberTls;
 use crate::tls::certificates::keep_certificates;
-use crate::{process, start, versions};
+use crate::watchdog::notify_watchdog;
+use crate::{process, start};
 
 /// A running member.
 pub struct Member {
-    pub(crate) identity: Identity,
     pub(crate) peers: Peers,
     pub(crate) engine: Engine,
     pub(crate) clients: Clients,
     pub(crate) tls: MemberTls,
-    pub(crate) duties: DutySettings,
-}
-
-/// The reason why a member has stopped.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Ended {
-    /// A shutdown was requested, and all parts are stopped.
-    Stopped,
-    /// The member was removed from its cluster.
-    Removed,
-    /// A part of the member failed. The text is one line for the operator.
-    Failed(String),
 }
 
 impl Member {
@@ -55,109 +34,61 @@ impl Member {
 
     /// Returns the id of this member.
     pub fn id(&self) -> MemberId {
-        self.identity.member_id
+        self.engine.identity().member_id
     }
 
     /// Returns the id of the cluster.
     pub fn cluster_id(&self) -> ClusterId {
-        self.identity.cluster_id()
+        self.engine.identity().cluster_id()
     }
 
     /// Serves until `shutdown` completes or a part of the member fails. Then stops all parts.
-    pub async fn run(mut self, shutdown: impl Future<Output = ()>) -> Ended {
+    pub async fn run(mut self, shutdown: impl Future<Output = ()>) -> ExitReason {
         let _certificates = AbortOnDropHandle::new(tokio::spawn(keep_certificates(self.tls.clone())));
-        let failure = std::pin::pin!(self.failure());
-        let ended = tokio::select! {
-            () = shutdown => Ended::Stopped,
-            ended = failure => ended,
-            ended = self.join_and_serve() => ended,
+        let failure = std::pin::pin!(self.engine.failure());
+        let reason = tokio::select! {
+            () = shutdown => ExitReason::Stopped,
+            reason = failure => reason,
+            reason = self.join_and_serve() => reason,
         };
-        self.stop(ended == Ended::Stopped).await;
-        ended
-    }
-
-    /// Completes when the member cannot continue, because Raft has stopped or the cluster refuses this member.
-    fn failure(&self) -> impl Future<Output = Ended> + use<> {
-        let raft = self.engine.raft.clone();
-        let refused = wait_for_mismatch(
-            self.peers.mismatch.subscribe(),
-            raft.clone(),
-            self.identity.clone(),
-            self.peers.client(),
-            self.duties.election_timeout,
-        );
-        async move {
-            let mut stopped = raft.stopped();
-            tokio::select! {
-                ended = refused => ended,
-                reason = stopped.wait_for(Option::is_some) => {
-                    let reason = reason.ok().and_then(|reason| reason.as_deref().map(str::to_owned));
-                    Ended::Failed(reason.unwrap_or_else(|| "the raft thread has stopped".to_owned()))
-                }
-            }
-        }
+        self.stop(reason == ExitReason::Stopped).await;
+        reason
     }
 
     /// Waits until the cluster has a leader, then serves clients until dropped. Returns only if the member cannot
     /// serve.
-    async fn join_and_serve(&mut self) -> Ended {
-        let id = self.identity.member_id;
-        let published = tokio::select! {
-            published = self.publish() => published,
-            never = self.report_waiting() => match never {},
-        };
-        if let Err(reason) = published {
-            return Ended::Failed(reason);
-        }
-        if self.duties.corruption.initial {
-            let checker = duties::checker(&self.duties, &self.identity, &self.engine, &self.peers);
-            if let Err(reason) = checker.check_before_serving().await {
-                return Ended::Failed(reason);
-            }
+    async fn join_and_serve(&mut self) -> ExitReason {
+        if let Err(reason) = self.engine.join().await {
+            return ExitReason::Failed(reason);
         }
         self.clients.serve();
-        info!(member_id = %id, cluster_id = %self.cluster_id(), "ready to serve client requests");
+        info!(member_id = %self.id(), cluster_id = %self.cluster_id(), "ready to serve client requests");
         process::notify_ready();
-        let mut duties = duties::start(&self.duties, &self.identity, &self.engine, &self.peers);
-        match duties.join_next().await {
+        let mut tasks = self.engine.start_background_tasks();
+        tasks.spawn(notify_watchdog(self.engine.raft().clone()));
+        match tasks.join_next().await {
             Some(Ok(never)) => match never {},
-            // A periodic task only ends with a panic, which the panic handler has already reported.
-            Some(Err(panic)) => Ended::Failed(format!("a background task failed: {panic}")),
+            // The panic handler has already reported the panic.
+            Some(Err(panic)) => ExitReason::Failed(format!("a background task failed: {panic}")),
             None => std::future::pending().await,
         }
     }
 
-    /// Waits until the cluster has a leader, and publishes the name and client URLs of this member.
-    async fn publish(&self) -> Result<(), String> {
-        let Self { identity, engine, duties, peers, .. } = self;
-        versions::refuse_old_members(&engine.raft, &engine.cluster, identity, &peers.client()).await?;
-        let published = publish(&engine.replica, identity.member_id, &duties.name, &duties.client_urls).await;
-        published.map_err(|error| error.to_string())
-    }
-
-    /// Shortens the first election timeout, and logs which members are missing.
-    async fn report_waiting(&self) -> Infallible {
-        let transport = &self.peers.transport;
-        if self.duties.fast_forward {
-            fast_forward(&self.engine.raft, transport, &self.identity.initial).await;
-        }
-        report_waiting(transport, &self.identity.initial, self.identity.member_id).await
-    }
-
     /// Stops the parts in the reverse order of their start. If `is_orderly`, a leader first transfers its leadership.
     async fn stop(self, is_orderly: bool) {
-        let Self { identity, peers, engine, clients, .. } = self;
-        info!(member_id = %identity.member_id, "closing etcd server");
+        let member_id = self.id();
+        let Self { peers, engine, clients, .. } = self;
+        info!(%member_id, "closing etcd server");
         if is_orderly {
-            hand_over(&engine, identity.member_id).await;
+            engine.transfer_leadership().await;
         }
         clients.announce_stop().await;
         engine.end_watches();
         clients.stop().await;
         peers.drain();
-        engine.stop_raft().await;
-        peers.stop().await;
+        engine.stop().await;
+        peers.join().await;
         engine.close();
-        info!(member_id = %identity.member_id, "closed etcd server");
+        info!(%member_id, "closed etcd server");
     }
 }

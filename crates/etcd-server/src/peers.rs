@@ -1,31 +1,20 @@
-//! The peer side of a member: the transport for Raft messages, and the peer port.
-
-pub(crate) mod node;
-pub(crate) mod outbox;
-mod port;
+//! The peer port of a member, and the settings of its connections to other members.
 
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use etcd_consensus::Raft;
 use etcd_http::{Routes, Workers};
-use etcd_membership::{ClusterId, Urls};
+use etcd_membership::Urls;
+use etcd_replica::{Engine, Network};
 use etcd_tls::Tls;
-use etcd_transport::{Identity, PeerClient, Transport, only_for_cluster, port_options};
-use prometheus_client::registry::Registry;
-use tokio::sync::watch;
+use etcd_transport::port_options;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::disk::Disk;
 use crate::listeners::PeerPort;
-use crate::peers::node::{Mismatch, PeerNode, ReceiveTimes};
-use crate::replica::ServerReplica;
-use crate::start_error::StartError;
 use crate::tls::MemberTls;
-use crate::{MIN_CLUSTER_VERSION, versions};
 
 /// Settings of the connections between members.
 #[derive(Debug)]
@@ -41,6 +30,11 @@ pub(crate) struct PeerSettings {
 }
 
 impl PeerSettings {
+    /// Returns how the engine connects to other members.
+    pub(crate) fn network(&self, tls: Arc<Tls>) -> Network {
+        Network { advertise_urls: self.advertise_urls.clone(), transport: self.transport(tls) }
+    }
+
     fn transport(&self, tls: Arc<Tls>) -> etcd_transport::Options {
         let defaults = etcd_transport::Options::default();
         etcd_transport::Options {
@@ -78,98 +72,42 @@ pub(crate) fn find_local_address(advertised: &Urls) -> Option<IpAddr> {
     found
 }
 
-/// The connections to other members.
+/// The listeners for other members.
 pub(crate) struct Peers {
-    pub(crate) transport: Transport,
-    /// The latest reason why the cluster may refuse this member.
-    pub(crate) mismatch: Arc<watch::Sender<Option<Mismatch>>>,
-    /// Options of the peer port without TLS.
-    port: etcd_http::Options,
-    cluster: ClusterId,
-    tls: MemberTls,
-    local_address: Option<IpAddr>,
     tasks: JoinSet<()>,
     drain: CancellationToken,
 }
 
 impl Peers {
-    /// Connects to the members that are known at the start. Received messages are passed to `raft`.
-    ///
-    /// # Errors
-    /// [`StartError::Peer`] if the URL of a member is not valid.
-    pub(crate) fn new(
+    /// Serves the peer ports until [`Peers::drain`].
+    pub(crate) fn serve(
         settings: &PeerSettings,
-        disk: &Disk,
-        raft: &Raft,
+        ports: Vec<PeerPort>,
         tls: &MemberTls,
-        registry: &mut Registry,
-    ) -> Result<Self, StartError> {
-        let known = &disk.identity;
-        let identity = Identity {
-            member: known.member_id,
-            cluster: known.cluster_id(),
-            server_version: versions::LOCAL.to_string(),
-            min_cluster_version: MIN_CLUSTER_VERSION.to_owned(),
-            peer_urls: settings.advertise_urls.clone(),
-        };
-        let mismatch = Arc::new(watch::Sender::new(None));
-        let members = known.initial.members().cloned().collect();
-        let node = PeerNode::new(
-            raft.clone(),
-            disk.cluster.clone(),
-            members,
-            disk.paths.clone(),
-            Arc::clone(&mismatch),
-            ReceiveTimes::register(registry),
-        );
-        let transport = Transport::new(identity, Arc::new(node), settings.transport(tls.peer()), registry);
-        for member in known.initial.members().filter(|member| member.id != known.member_id) {
-            transport.add_peer(member.id, &member.peer_urls)?;
-        }
-        Ok(Self {
-            transport,
-            mismatch,
-            port: settings.port(),
-            cluster: known.cluster_id(),
-            tls: tls.clone(),
-            local_address: settings.local_address,
-            tasks: JoinSet::new(),
-            drain: CancellationToken::new(),
-        })
-    }
-
-    /// Serves the peer port until [`Peers::stop`].
-    pub(crate) fn serve(&mut self, ports: Vec<PeerPort>, replica: ServerReplica) {
-        let calls = port::router(replica.clone()).merge(etcd_transport::lease_routes(Arc::new(replica)));
-        let routes = Routes(self.transport.router().merge(only_for_cluster(self.cluster, calls)));
-        let secure = self.tls.secure_peer_port(self.port.clone());
+        engine: &Engine,
+    ) -> Self {
+        let (mut tasks, drain) = (JoinSet::new(), CancellationToken::new());
+        let routes = Routes(engine.peer_routes());
+        let secure = tls.secure_peer_port(settings.port());
         for PeerPort { listener, is_tls, address, file } in ports {
             info!(address, is_tls, "serving peer traffic");
-            let options = if is_tls { secure.clone() } else { self.port.clone() };
-            let (routes, drain) = (routes.clone(), self.drain.clone());
-            self.tasks.spawn(async move {
+            let options = if is_tls { secure.clone() } else { settings.port() };
+            let (routes, drain) = (routes.clone(), drain.clone());
+            tasks.spawn(async move {
                 etcd_http::serve(listener, routes, options, &Workers::default(), drain).await;
                 drop(file);
             });
         }
+        Self { tasks, drain }
     }
 
-    /// Returns a client for requests to other members. It uses the certificates of this member.
-    pub(crate) fn client(&self) -> PeerClient {
-        PeerClient::new(Some(self.tls.peer()))
-            .with_local_address(self.local_address)
-            .with_cluster(self.cluster)
-    }
-
-    /// Stops accepting connections from members. Open streams continue until [`Peers::stop`].
+    /// Stops accepting connections from members. Open streams continue until the engine stops.
     pub(crate) fn drain(&self) {
         self.drain.cancel();
     }
 
-    /// Closes all connections and waits until the tasks have ended.
-    pub(crate) async fn stop(mut self) {
-        self.drain();
-        self.transport.stop().await;
+    /// Waits until all connections have ended.
+    pub(crate) async fn join(mut self) {
         while self.tasks.join_next().await.is_some() {}
     }
 }

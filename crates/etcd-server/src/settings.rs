@@ -10,17 +10,17 @@ mod first_line;
 use std::time::Duration;
 
 use etcd_config::{AutoCompaction, Config};
+use etcd_replica::{CorruptionChecks, Retention, TaskOptions};
 
 use crate::disk::DiskSettings;
 use crate::disk::data_dir::DataDir;
-use crate::duties::{CorruptionChecks, DutySettings};
 use crate::origin::OriginSettings;
 use crate::peers::{PeerSettings, find_local_address};
 use crate::ports::PortSettings;
 use crate::tls::TlsSettings;
 
 pub(crate) use clients::ClientSettings;
-pub(crate) use engine::EngineSettings;
+pub(crate) use engine::TokenSettings;
 pub use first_line::log_settings;
 
 /// The configuration of a member, by part.
@@ -33,9 +33,9 @@ pub(crate) struct Settings {
     pub(crate) ports: PortSettings,
     pub(crate) disk: DiskSettings,
     pub(crate) peers: PeerSettings,
-    pub(crate) engine: EngineSettings,
+    pub(crate) engine: etcd_replica::Options,
+    pub(crate) tokens: TokenSettings,
     pub(crate) clients: ClientSettings,
-    pub(crate) duties: DutySettings,
 }
 
 impl Settings {
@@ -46,7 +46,11 @@ impl Settings {
         let has_gate = |name| config.has_gate(name);
         let gates = config.gates();
         // The configuration was already validated.
-        let auto_compaction = config.auto_compaction().unwrap_or(AutoCompaction::Off);
+        let retention = match config.auto_compaction().unwrap_or(AutoCompaction::Off) {
+            AutoCompaction::Off => Retention::All,
+            AutoCompaction::Periodic(period) => Retention::Period(period),
+            AutoCompaction::Revisions(count) => Retention::Revisions(count),
+        };
 
         let Config {
             name,
@@ -202,7 +206,21 @@ impl Settings {
             write_timeout: *raft_write_timeout,
             max_request_bytes: *max_request_bytes,
         };
-        let engine = EngineSettings {
+        let tasks = TaskOptions {
+            name: name.clone(),
+            client_urls: advertise_client_urls.to_strings(),
+            fast_forward: *initial_election_tick_advance,
+            retention,
+            downgrade_check_time: *downgrade_check_time,
+            corruption: CorruptionChecks {
+                initial: has_gate("InitialCorruptCheck"),
+                interval: *corrupt_check_time,
+                compactions: has_gate("CompactHashCheck").then_some(*compact_hash_check_time),
+                answer_timeout: request_timeout,
+            },
+        };
+        let tokens = TokenSettings { kind: auth_token.clone(), ttl: *auth_token_ttl };
+        let engine = etcd_replica::Options {
             heartbeat_interval: *heartbeat_interval,
             election_timeout: *election_timeout,
             pre_vote: *pre_vote,
@@ -214,12 +232,11 @@ impl Settings {
             min_lease_ttl,
             fast_lease_keep_alive: has_gate("FastLeaseKeepAlive"),
             prefers_revocations: has_gate("PriorityRequest"),
-            auth_token: auth_token.clone(),
-            auth_token_ttl: *auth_token_ttl,
             bcrypt_cost: engine::bcrypt_cost(*bcrypt_cost),
             uses_common_names: client_tls.client_cert_auth,
             warning_apply_duration: *warning_apply_duration,
             strict_reconfig_check: *strict_reconfig_check,
+            tasks,
         };
         let clients = ClientSettings {
             max_request_bytes: *max_request_bytes,
@@ -241,22 +258,8 @@ impl Settings {
             gates,
             tracing: tracing.clone(),
         };
-        let duties = DutySettings {
-            name: name.clone(),
-            client_urls: advertise_client_urls.to_strings(),
-            fast_forward: *initial_election_tick_advance,
-            election_timeout: *election_timeout,
-            auto_compaction,
-            downgrade_check_time: *downgrade_check_time,
-            corruption: CorruptionChecks {
-                initial: has_gate("InitialCorruptCheck"),
-                interval: *corrupt_check_time,
-                compactions: has_gate("CompactHashCheck").then_some(*compact_hash_check_time),
-                answer_timeout: request_timeout,
-            },
-        };
         let paths = DataDir::locate(data_dir, wal_dir.as_deref());
-        Self { lock_memory: *memory_mlock, paths, origin, tls, ports, disk, peers, engine, clients, duties }
+        Self { lock_memory: *memory_mlock, paths, origin, tls, ports, disk, peers, engine, tokens, clients }
     }
 }
 

@@ -1,12 +1,11 @@
 //! Starts the parts of a member in order.
 
 use etcd_config::Config;
+use etcd_replica::Engine;
 use prometheus_client::registry::Registry;
 
-use crate::auth::Tokens;
 use crate::clients::{ClientPorts, Clients};
-use crate::disk::Disk;
-use crate::engine::{Engine, PreparedRaft};
+use crate::disk;
 use crate::member::Member;
 use crate::origin::Origin;
 use crate::peers::Peers;
@@ -28,19 +27,16 @@ pub(crate) async fn start(config: &Config) -> Result<Member, StartError> {
     }
     let origin = Origin::find(&settings).await?;
     config.check_listeners()?;
-    let tokens = Tokens::new(&settings.engine.auth_token, settings.engine.auth_token_ttl)?;
+    let tokens = settings.tokens.load()?;
     let tls = MemberTls::load(&settings.tls, origin.is_first_start())?;
     let ports = Ports::bind(&settings.ports).await?;
     let client_ports = ClientPorts::new(&settings.clients, ports.clients, tls.clone(), descriptors)?;
 
-    let mut disk = Disk::open(origin, &settings).await?;
-    let identity = disk.identity.clone();
-    let recovered = std::mem::take(&mut disk.log.recovered);
-    let raft = PreparedRaft::new(&settings.engine, identity.member_id, recovered)?;
+    let stored = disk::open(origin, &settings).await?;
     let mut registry = Registry::default();
-    let mut peers = Peers::new(&settings.peers, &disk, &raft.raft, &tls, &mut registry)?;
-    let engine = Engine::start(&settings.engine, disk, raft, &peers, tokens, &mut registry)?;
-    peers.serve(ports.peers, engine.replica.clone());
+    let network = settings.peers.network(tls.peer());
+    let engine = Engine::start(settings.engine, stored, network, tokens, &mut registry)?;
+    let peers = Peers::serve(&settings.peers, ports.peers, &tls, &engine);
     let clients = Clients::new(&settings.clients, &engine, client_ports, registry);
-    Ok(Member { identity, peers, engine, clients, tls, duties: settings.duties })
+    Ok(Member { peers, engine, clients, tls })
 }

@@ -5,11 +5,10 @@ use std::path::PathBuf;
 use etcd_bootstrap::BootstrapError;
 use etcd_convert::ConvertError;
 use etcd_membership::MemberId;
+use etcd_replica::TokenError;
 use etcd_telemetry::traces::TracesError;
 use etcd_telemetry::with_causes;
-use etcd_transport::UrlError;
 
-use crate::auth::TokenError;
 use crate::disk::conversion;
 use crate::disk::data_dir::DataDirError;
 use crate::disk::log::LogOpenError;
@@ -88,15 +87,9 @@ pub enum StartError {
     /// The log cannot be used.
     #[error(transparent)]
     Log(#[from] LogOpenError),
-    /// The log and the database do not match, or Raft refuses them.
-    #[error("cannot start raft")]
-    Raft(#[from] etcd_consensus::StartError),
-    /// The URL of a peer is not valid.
-    #[error("cannot connect to a member")]
-    Peer(#[from] UrlError),
-    /// The threads for watchers cannot be started.
-    #[error("cannot start the watch hub")]
-    Watch(#[from] etcd_watch::StartError),
+    /// Raft or another replicated part cannot start.
+    #[error(transparent)]
+    Engine(#[from] etcd_replica::StartError),
     /// Traces cannot be sent.
     #[error(transparent)]
     Traces(#[from] TracesError),

@@ -52,7 +52,7 @@ pub use content::{Content, Sink};
 pub use error::CopyError;
 pub use go::{for_go, from_go};
 pub use members_json::{has_client_keys, members_json};
-pub use receive::{Received, receive};
+pub use receive::{RECEIVED_SUFFIX, Received, receive, received_path};
 pub use rows::{Rows, Visit};
 
 /// The row in the bucket `meta` with the applied index of Go's etcd.

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -12,6 +12,14 @@ use etcd_proto::raftpb::SnapshotMetadata;
 use etcd_storage::{Bucket, Syncs};
 
 use crate::{CONSISTENT_INDEX, CopyError, Rows as _, check_members, cluster, from_go};
+
+/// The end of the name of a received database, as in etcd.
+pub const RECEIVED_SUFFIX: &str = ".snap.db";
+
+/// Returns the path in `directory` for a database with this applied index. The file later replaces the current database.
+pub fn received_path(directory: &Path, index: u64) -> PathBuf {
+    directory.join(format!("{index:016x}{RECEIVED_SUFFIX}"))
+}
 
 /// A database that was received and stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use etcd_config::{ClusterState, Config};
 use etcd_membership::{Url, Urls, UrlsMap};
+use etcd_replica::Quota;
 
 use crate::check::disk::MeasuredDisk;
-use crate::space::quota::Quota;
 
 /// The maximum duration of a sync that etcd's documentation recommends.
 const SLOW_SYNC: Duration = Duration::from_millis(10);

@@ -99,14 +99,7 @@ impl DataDir {
             Err(source) => Err(unusable(&self.database, source)),
         }
     }
-
-    /// Returns the path for a database from the leader. The file later replaces the current database.
-    pub(crate) fn incoming(&self, index: u64) -> PathBuf {
-        self.snap.join(format!("{index:016x}{RECEIVED}"))
-    }
 }
-
-const RECEIVED: &str = ".snap.db";
 
 fn create(path: &Path) -> Result<(), DataDirError> {
     DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|source| unusable(path, source))
@@ -145,7 +138,11 @@ fn unexpected_entries(path: &Path) -> Result<Vec<String>, DataDirError> {
 fn remove_unfinished(snap: &Path) -> Result<(), DataDirError> {
     for entry in fs::read_dir(snap).map_err(|source| unusable(snap, source))? {
         let path = entry.map_err(|source| unusable(snap, source))?.path();
-        if path.file_name().and_then(|name| name.to_str()).is_some_and(|name| name.ends_with(RECEIVED)) {
+        if path
+            .file_name()
+            .and_then(|name| name.to_str())
+            .is_some_and(|name| name.ends_with(etcd_snapshot::RECEIVED_SUFFIX))
+        {
             fs::remove_file(&path).map_err(|source| unusable(&path, source))?;
         }
     }
@@ -170,7 +167,7 @@ mod tests {
         for made in [&path, &path.join("member"), &dir.snap] {
             assert_eq!(fs::metadata(made)?.permissions().mode() & 0o777, 0o700, "{}", made.display());
         }
-        let leftover = dir.incoming(0x2a);
+        let leftover = etcd_snapshot::received_path(&dir.snap, 0x2a);
         fs::write(&leftover, "half")?;
         fs::write(&dir.database, "")?;
         dir.prepare()?;

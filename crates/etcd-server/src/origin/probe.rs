@@ -6,13 +6,13 @@ use std::time::Duration;
 use etcd_bootstrap::{InitialCluster, MemberVersions, Mode, Options, PeerProbe, ProbeError, SystemResolver};
 use etcd_config::ClusterState;
 use etcd_membership::{ClusterId, Member};
+use etcd_replica::PEER_VERSION;
 use etcd_tls::Tls;
 use etcd_transport::PeerClient;
 
 use crate::origin::OriginSettings;
 use crate::origin::discovery::mechanism;
 use crate::start_error::StartError;
-use crate::versions::MemberVersion;
 
 /// The timeout of a request. `etcd-bootstrap` has shorter timeouts and cancels the request earlier.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -54,7 +54,7 @@ async fn options(settings: &OriginSettings) -> Result<Options, StartError> {
         ClusterState::Existing => Mode::Join,
     };
     options.mechanism = mechanism(settings).await?;
-    options.version = MemberVersion::local(None).own;
+    options.version = PEER_VERSION;
     options.max_learners = settings.max_learners;
     options.version_limit = settings.request_timeout;
     Ok(options)

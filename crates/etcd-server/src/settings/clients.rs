@@ -5,9 +5,8 @@ use std::time::Duration;
 use etcd_api::metrics::Detail;
 use etcd_config::Tracing;
 use etcd_http::{Http2Options, WhenFull};
+use etcd_replica::Gate;
 use tracing::warn;
-
-use crate::membership::metrics::Gate;
 
 /// The minimum of `--watch-progress-notify-interval`, as in etcd.
 const MIN_WATCH_PROGRESS: Duration = Duration::from_millis(100);

@@ -1,75 +1,21 @@
-//! Settings of the engine: Raft, requests, leases and users.
+//! Settings of leases, tokens and passwords that are derived from flags.
 
 use std::time::Duration;
 
 use etcd_auth::password;
-use etcd_consensus::CoreOptions;
-use etcd_membership::MemberId;
+use etcd_replica::{TokenError, Tokens};
 use tracing::warn;
 
-use crate::leases::LeaseOptions;
-use crate::replica::ReplicaOptions;
-use crate::space::quota::Quota;
-
-/// Settings of the engine.
-#[derive(Debug)]
-pub(crate) struct EngineSettings {
-    pub(crate) heartbeat_interval: Duration,
-    pub(crate) election_timeout: Duration,
-    pub(crate) pre_vote: bool,
-    pub(crate) snapshot_count: u64,
-    pub(crate) snapshot_catchup_entries: u64,
-    pub(crate) request_timeout: Duration,
-    pub(crate) max_request_bytes: usize,
-    pub(crate) quota_backend_bytes: i64,
-    /// In seconds.
-    pub(crate) min_lease_ttl: i64,
-    pub(crate) fast_lease_keep_alive: bool,
-    /// Whether a busy member still accepts revocations of leases when it refuses other requests.
-    pub(crate) prefers_revocations: bool,
-    pub(crate) auth_token: String,
-    pub(crate) auth_token_ttl: Duration,
-    pub(crate) bcrypt_cost: u32,
-    /// Whether the common name of a verified client certificate is used as the user name.
-    pub(crate) uses_common_names: bool,
-    pub(crate) warning_apply_duration: Duration,
-    pub(crate) strict_reconfig_check: bool,
+/// `--auth-token` and `--auth-token-ttl`.
+pub(crate) struct TokenSettings {
+    pub(crate) kind: String,
+    pub(crate) ttl: Duration,
 }
 
-impl EngineSettings {
-    /// Returns the options of Raft. `started_ms` is the time of the start, in milliseconds since 1970.
-    pub(crate) fn raft(&self, id: MemberId, started_ms: u64) -> etcd_consensus::Options {
-        let tick = self.heartbeat_interval.max(Duration::from_millis(1));
-        let ticks = self.election_timeout.as_millis() / tick.as_millis();
-        let mut core = CoreOptions::new(id.get(), rand::random());
-        core.election_ticks = usize::try_from(ticks).unwrap_or(usize::MAX).max(2);
-        core.pre_vote = self.pre_vote;
-        core.can_crash_new_member = etcd_apply::can_crash_new_member;
-        let mut options = etcd_consensus::Options::new(core, started_ms << 20);
-        options.tick = tick;
-        options.snapshot_count = self.snapshot_count;
-        options.catch_up_entries = self.snapshot_catchup_entries;
-        options.proposal_timeout = self.request_timeout;
-        options
-    }
-
-    pub(crate) fn replica(&self) -> ReplicaOptions {
-        ReplicaOptions {
-            max_request_bytes: self.max_request_bytes,
-            request_timeout: self.request_timeout,
-            election_timeout: self.election_timeout,
-            quota: Quota::new(self.quota_backend_bytes),
-            strict_reconfig_check: self.strict_reconfig_check,
-            prefers_revocations: self.prefers_revocations,
-        }
-    }
-
-    pub(crate) fn leases(&self) -> LeaseOptions {
-        LeaseOptions {
-            min_ttl: self.min_lease_ttl,
-            extend: self.election_timeout,
-            fast_keep_alive: self.fast_lease_keep_alive,
-        }
+impl TokenSettings {
+    /// Reads the key files, if the tokens need any.
+    pub(crate) fn load(&self) -> Result<Tokens, TokenError> {
+        Tokens::new(etcd_auth::TokenOptions::parse(&self.kind, etcd_config::parse_duration)?, self.ttl)
     }
 }
 

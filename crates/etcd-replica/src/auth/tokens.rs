@@ -29,10 +29,10 @@ const MAX_VERIFIED: usize = 4096;
 #[non_exhaustive]
 pub enum TokenError {
     /// The value cannot be parsed.
-    #[error("--auth-token: {0}")]
+    #[error("--auth-token")]
     Options(#[from] OptionsError),
     /// A key file cannot be read.
-    #[error("--auth-token: cannot read {path}: {source}")]
+    #[error("--auth-token: cannot read {path}")]
     Read {
         /// The file.
         path: PathBuf,
@@ -40,41 +40,42 @@ pub enum TokenError {
         source: std::io::Error,
     },
     /// A key is missing or not valid.
-    #[error("--auth-token: {0}")]
+    #[error("--auth-token")]
     Key(#[from] KeyError),
 }
 
-/// The tokens of this member, of one type.
-pub(crate) enum Tokens {
+/// The tokens that a member issues and accepts.
+pub struct Tokens(Kind);
+
+enum Kind {
     Disabled,
     Simple { table: RwLock<SimpleTokens>, started: Instant },
     Jwt { jwt: Jwt, verified: RwLock<HashMap<Box<str>, VerifiedToken>>, random: SystemRandom },
 }
 
 impl Tokens {
-    /// Creates an empty table for the token type in `--auth-token`. `ttl` is the TTL of simple tokens. Zero means the
-    /// default.
+    /// Creates an empty table for this type of tokens. `ttl` is the TTL of simple tokens. Zero means five minutes.
     ///
     /// # Errors
-    /// [`TokenError`] if the flag or a key file is not valid.
-    pub(crate) fn new(flag: &str, ttl: Duration) -> Result<Self, TokenError> {
-        match TokenOptions::parse(flag, etcd_config::parse_duration)? {
+    /// [`TokenError`] if a key file is not valid.
+    pub fn new(options: TokenOptions, ttl: Duration) -> Result<Self, TokenError> {
+        match options {
             TokenOptions::Disabled => {
                 warn!("--auth-token is empty: users cannot log in with passwords");
-                Ok(Self::Disabled)
+                Ok(Self(Kind::Disabled))
             }
             TokenOptions::Simple => {
                 warn!("simple token is not cryptographically signed");
                 let ttl = if ttl.is_zero() { SIMPLE_TTL } else { ttl };
                 let table = RwLock::new(SimpleTokens::new(ttl));
-                Ok(Self::Simple { table, started: Instant::now() })
+                Ok(Self(Kind::Simple { table, started: Instant::now() }))
             }
             TokenOptions::Jwt(options) => signed(&options),
         }
     }
 
     pub(crate) fn follow(&self, event: &AuthEvent<'_>) {
-        let Self::Simple { table, started } = self else { return };
+        let Kind::Simple { table, started } = &self.0 else { return };
         match event {
             AuthEvent::LoggedIn { user, secret, index } => {
                 table.write().assign(user, secret, *index, started.elapsed());
@@ -87,37 +88,37 @@ impl Tokens {
 
     /// Returns the user of a valid token. Simple tokens are valid for the current auth revision, which is `revision`.
     pub(crate) fn identify(&self, token: &str, revision: u64) -> Option<Identity> {
-        match self {
-            Self::Simple { table, started } => {
+        match &self.0 {
+            Kind::Simple { table, started } => {
                 let user = table.read().user(token, started.elapsed())?;
                 Some(Identity::new(user, revision))
             }
-            Self::Disabled => None,
-            Self::Jwt { jwt, verified, .. } => verify(jwt, verified, token),
+            Kind::Disabled => None,
+            Kind::Jwt { jwt, verified, .. } => verify(jwt, verified, token),
         }
     }
 
     /// Returns whether an unknown token may become valid when more log entries are applied.
     pub(crate) fn may_become_valid(&self, token: &str) -> bool {
-        matches!(self, Self::Simple { .. }) && SimpleTokens::is_token(token)
+        matches!(self.0, Kind::Simple { .. }) && SimpleTokens::is_token(token)
     }
 
     /// Returns the random part of a new token. It is empty for a JWT.
     pub(crate) fn secret(&self) -> String {
-        match self {
-            Self::Simple { .. } => Alphabetic.sample_string(&mut rand::rng(), LETTERS),
-            Self::Jwt { .. } | Self::Disabled => String::new(),
+        match &self.0 {
+            Kind::Simple { .. } => Alphabetic.sample_string(&mut rand::rng(), LETTERS),
+            Kind::Jwt { .. } | Kind::Disabled => String::new(),
         }
     }
 
     /// Returns the token for a login that was applied at `index`.
     pub(crate) fn issue(&self, who: &Identity, secret: &str, index: u64) -> Result<String, Error> {
-        match self {
-            Self::Simple { .. } => Ok(SimpleTokens::text(secret, index)),
-            Self::Jwt { jwt, random, .. } => {
+        match &self.0 {
+            Kind::Simple { .. } => Ok(SimpleTokens::text(secret, index)),
+            Kind::Jwt { jwt, random, .. } => {
                 jwt.sign(who, since_1970(), random).map_err(|error| Error::Unknown(error.to_string().into()))
             }
-            Self::Disabled => Err(Error::AuthFailed),
+            Kind::Disabled => Err(Error::AuthFailed),
         }
     }
 }
@@ -135,7 +136,7 @@ fn signed(options: &JwtOptions) -> Result<Tokens, TokenError> {
     let (public, private) = (read(&options.public_key)?, read(&options.private_key)?);
     let random = SystemRandom::new();
     let jwt = Jwt::new(options.algorithm, public.as_deref(), private.as_deref(), options.ttl)?;
-    Ok(Tokens::Jwt { jwt, verified: RwLock::default(), random })
+    Ok(Tokens(Kind::Jwt { jwt, verified: RwLock::default(), random }))
 }
 
 fn verify(jwt: &Jwt, known: &RwLock<HashMap<Box<str>, VerifiedToken>>, token: &str) -> Option<Identity> {

@@ -5,8 +5,6 @@ pub(crate) mod automatic;
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use etcd_config::AutoCompaction;
-
 const HOUR: Duration = Duration::from_secs(3600);
 
 /// The number of times that the revision is recorded per interval.
@@ -14,6 +12,17 @@ const SAMPLES: u32 = 10;
 
 /// The interval of compactions if a number of revisions is kept.
 const REVISION_INTERVAL: Duration = Duration::from_secs(5 * 60);
+
+/// The history that automatic compactions keep.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Retention {
+    /// Everything: there are no automatic compactions.
+    All,
+    /// All revisions of this last period.
+    Period(Duration),
+    /// This number of revisions.
+    Revisions(i64),
+}
 
 /// Decides when to compact, and up to which revision.
 ///
@@ -27,11 +36,11 @@ pub(crate) enum Plan {
 
 impl Plan {
     /// Returns `None` if automatic compaction is disabled. `now` is the time of a monotonic clock.
-    pub(crate) fn new(mode: AutoCompaction, now: Duration) -> Option<Self> {
+    pub(crate) fn new(mode: Retention, now: Duration) -> Option<Self> {
         match mode {
-            AutoCompaction::Off => None,
-            AutoCompaction::Periodic(period) => Some(Self::Periodic(Periodic::new(period, now))),
-            AutoCompaction::Revisions(keep) => Some(Self::Revisions(Revisions { keep, last: 0 })),
+            Retention::All => None,
+            Retention::Period(period) => Some(Self::Periodic(Periodic::new(period, now))),
+            Retention::Revisions(keep) => Some(Self::Revisions(Revisions { keep, last: 0 })),
         }
     }
 
@@ -122,7 +131,7 @@ mod tests {
 
     /// Calls the plan until `until`, with `per_minute` new revisions per minute. Returns the minute and the revision
     /// of each compaction.
-    fn play(mode: AutoCompaction, until: Duration, per_minute: i64, leads: bool) -> Vec<(u64, i64)> {
+    fn play(mode: Retention, until: Duration, per_minute: i64, leads: bool) -> Vec<(u64, i64)> {
         let mut plan = Plan::new(mode, Duration::ZERO).expect("it compacts");
         let mut now = Duration::ZERO;
         let mut done = Vec::new();
@@ -139,7 +148,7 @@ mod tests {
 
     #[test]
     fn a_period_of_history_is_kept() {
-        let periodic = |minutes: u32| AutoCompaction::Periodic(MINUTE * minutes);
+        let periodic = |minutes: u32| Retention::Period(MINUTE * minutes);
         // Starts after ten minutes. Each compaction keeps the last ten minutes.
         assert_eq!(play(periodic(10), MINUTE * 41, 60, true), [(10, 1), (20, 601), (30, 1201), (40, 1801)]);
         // A longer period is compacted every hour, after the first period.
@@ -150,16 +159,16 @@ mod tests {
 
     #[test]
     fn a_number_of_revisions_is_kept() {
-        let revisions = AutoCompaction::Revisions(100);
+        let revisions = Retention::Revisions(100);
         assert_eq!(play(revisions, MINUTE * 21, 30, true), [(5, 51), (10, 201), (15, 351), (20, 501)]);
         assert_eq!(play(revisions, MINUTE * 21, 0, true), []);
         assert_eq!(play(revisions, MINUTE * 21, 30, false), []);
-        assert!(Plan::new(AutoCompaction::Off, Duration::ZERO).is_none());
+        assert!(Plan::new(Retention::All, Duration::ZERO).is_none());
     }
 
     #[test]
     fn a_compaction_that_failed_is_tried_again() {
-        let mut plan = Plan::new(AutoCompaction::Periodic(MINUTE), Duration::ZERO).expect("it compacts");
+        let mut plan = Plan::new(Retention::Period(MINUTE), Duration::ZERO).expect("it compacts");
         let wanted: Vec<_> =
             (0..13).filter_map(|n| plan.look(plan.interval() * n, 7 + i64::from(n), true)).collect();
         assert_eq!(wanted, [7, 8, 9]);

@@ -1,6 +1,7 @@
 //! Passes data between the transport and the other parts of this member.
 
 use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -15,7 +16,6 @@ use prometheus_client::registry::Registry;
 use tokio::sync::watch;
 use tracing::warn;
 
-use crate::disk::data_dir::DataDir;
 use crate::membership::foreign_peers::ForeignPeers;
 use crate::replica::storage_version;
 use crate::versions::MemberVersion;
@@ -35,7 +35,7 @@ pub(crate) struct PeerNode {
     cluster: ClusterState,
     /// The members of the cluster until the log contains them.
     initial: Vec<Member>,
-    data_dir: DataDir,
+    snap_dir: PathBuf,
     mismatch: Arc<watch::Sender<Option<Mismatch>>>,
     received: ReceiveTimes,
 }
@@ -65,11 +65,11 @@ impl PeerNode {
         raft: Raft,
         cluster: ClusterState,
         initial: Vec<Member>,
-        data_dir: DataDir,
+        snap_dir: PathBuf,
         mismatch: Arc<watch::Sender<Option<Mismatch>>>,
         received: ReceiveTimes,
     ) -> Self {
-        Self { raft, cluster, initial, data_dir, mismatch, received }
+        Self { raft, cluster, initial, snap_dir, mismatch, received }
     }
 }
 
@@ -144,8 +144,12 @@ impl Node for PeerNode {
         }
         let metadata = snapshot.metadata.unwrap_or_default();
         let begun = Instant::now();
-        let received = etcd_snapshot::receive(&self.data_dir.incoming(metadata.index), &metadata, database)
-            .map_err(|error| io::Error::other(with_causes(&error)))?;
+        let received = etcd_snapshot::receive(
+            &etcd_snapshot::received_path(&self.snap_dir, metadata.index),
+            &metadata,
+            database,
+        )
+        .map_err(|error| io::Error::other(with_causes(&error)))?;
         self.received.total.observe(begun.elapsed());
         self.received.sync.observe(received.sync);
         Ok(received.bytes)

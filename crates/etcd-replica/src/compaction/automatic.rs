@@ -4,18 +4,17 @@ use std::convert::Infallible;
 use std::time::Instant;
 
 use etcd_api::{Caller, Error, Replica as _};
-use etcd_config::AutoCompaction;
 use etcd_proto::etcdserverpb::CompactionRequest;
 use tracing::{info, warn};
 
-use crate::compaction::Plan;
+use crate::compaction::{Plan, Retention};
 use crate::replica::ServerReplica;
 
 /// Runs until dropped. All members record the revisions, so that a new leader can continue.
-pub(crate) async fn compact_automatically(mode: AutoCompaction, replica: ServerReplica) -> Infallible {
+pub(crate) async fn compact_automatically(mode: Retention, replica: ServerReplica) -> Infallible {
     let started = Instant::now();
     let Some(mut plan) = Plan::new(mode, started.elapsed()) else { return std::future::pending().await };
-    let kind = if matches!(mode, AutoCompaction::Revisions(_)) { "revision" } else { "periodic" };
+    let kind = if matches!(mode, Retention::Revisions(_)) { "revision" } else { "periodic" };
     loop {
         let member_view = replica.member_view();
         let leads = member_view.leader == member_view.member_id.get();

@@ -18,13 +18,13 @@ const PUT_OVERHEAD: u64 = 256;
 /// # Source
 /// etcd `server/storage/quota.go`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Quota {
+pub struct Quota {
     flag: i64,
 }
 
 impl Quota {
     /// `flag` is the value of the flag. 0 means the default of etcd, and a negative value means no quota.
-    pub(crate) const fn new(flag: i64) -> Self {
+    pub const fn new(flag: i64) -> Self {
         Self { flag }
     }
 
@@ -39,7 +39,7 @@ impl Quota {
     }
 
     /// Returns the quota in bytes, or `None` if there is no quota.
-    pub(crate) fn limit(self) -> Option<u64> {
+    pub fn limit(self) -> Option<u64> {
         match u64::try_from(self.flag) {
             Ok(0) => Some(DEFAULT),
             Ok(bytes) => Some(bytes),

@@ -16,7 +16,7 @@ const LIMIT: Duration = Duration::from_secs(2);
 const INTERVAL: Duration = Duration::from_millis(50);
 
 /// Transfers the leadership to another voter, if this member is the leader.
-pub(crate) async fn hand_over(engine: &Engine, local: MemberId) {
+pub(crate) async fn transfer_leadership(engine: &Engine, local: MemberId) {
     if engine.raft.status().leader != local.get() {
         info!("skipped leadership transfer; local server is not leader");
         return;

@@ -12,7 +12,7 @@ use etcd_apply::{AuthEvent, AuthState};
 use etcd_auth::{Accounts, AuthError, Identity};
 
 pub use tokens::TokenError;
-pub(crate) use tokens::Tokens;
+pub use tokens::Tokens;
 
 use crate::replica::ServerReplica;
 use tokio::sync::watch;

@@ -2,6 +2,7 @@
 
 pub(crate) mod slow_apply;
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -19,7 +20,6 @@ use tokio::sync::{Notify, watch};
 use tracing::{error, info, warn};
 
 use crate::auth::Authenticator;
-use crate::disk::data_dir::DataDir;
 use crate::machine::slow_apply::SlowApply;
 use crate::peers::node::Mismatch;
 use crate::peers::outbox::PinnedState;
@@ -29,7 +29,7 @@ use crate::replica::waiters::{Applied, Waiters};
 /// The parts of a member that are used or notified while entries are applied.
 pub(crate) struct ApplyDeps {
     pub(crate) local: MemberId,
-    pub(crate) data_dir: DataDir,
+    pub(crate) snap_dir: PathBuf,
     pub(crate) cluster: ClusterState,
     pub(crate) authenticator: Arc<Authenticator>,
     pub(crate) ids: Arc<RequestIds>,
@@ -103,7 +103,7 @@ impl StateMachine for ReplicatedMachine {
 
     fn install(&mut self, snapshot: &SnapshotMetadata) -> Result<(), Stop> {
         let index = snapshot.index;
-        let received = self.observer.deps.data_dir.incoming(index);
+        let received = etcd_snapshot::received_path(&self.observer.deps.snap_dir, index);
         self.observer.deps.installing.set(1);
         reach(Place::ApplyBeforeOpenSnapshot);
         self.storage.replace_with(&received).map_err(|error| stop(&error))?;

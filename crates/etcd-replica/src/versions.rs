@@ -16,10 +16,16 @@ use etcd_membership::{Cluster, ClusterVersion, Member, MemberId, Version};
 use etcd_transport::PeerClient;
 use tracing::debug;
 
-use crate::disk::Identity;
+use crate::stored::Identity;
+
+/// The version of etcd whose API this server implements. Clients get this version; peers get that of the cluster.
+pub const API_VERSION: &str = "3.7.1";
+
+/// The oldest version of etcd that can be in a cluster with this server. Older members refuse its messages.
+pub(crate) const MIN_CLUSTER_VERSION: &str = "3.5.0";
 
 /// The version of etcd whose peer protocol this server implements. It is the newest cluster version.
-pub(crate) const LOCAL: Version = Version::new(3, 7, 0);
+pub const PEER_VERSION: Version = Version::new(3, 7, 0);
 
 /// The timeout for the response of a member.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -40,9 +46,10 @@ impl MemberVersion {
     /// Returns the versions of this member in a cluster of version `cluster`. [`ClusterVersion::MIN`] is ignored: it
     /// means that the cluster has not decided yet.
     pub(crate) fn local(cluster: Option<ClusterVersion>) -> Self {
-        let decided = cluster.filter(|version| (ClusterVersion::OLDEST..LOCAL.cluster()).contains(version));
-        let reported = decided.map_or(LOCAL, |version| Version::new(version.major, version.minor, 0));
-        Self { reported, own: LOCAL }
+        let decided =
+            cluster.filter(|version| (ClusterVersion::OLDEST..PEER_VERSION.cluster()).contains(version));
+        let reported = decided.map_or(PEER_VERSION, |version| Version::new(version.major, version.minor, 0));
+        Self { reported, own: PEER_VERSION }
     }
 }
 
@@ -122,7 +129,7 @@ mod tests {
         ] {
             let cluster = cluster.map(|version| version.parse().unwrap());
             let versions = MemberVersion::local(cluster);
-            assert_eq!((versions.reported.to_string().as_str(), versions.own), (reported, LOCAL));
+            assert_eq!((versions.reported.to_string().as_str(), versions.own), (reported, PEER_VERSION));
         }
     }
 }

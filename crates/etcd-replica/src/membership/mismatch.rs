@@ -9,10 +9,10 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use tracing::{error, warn};
 
-use crate::Ended;
-use crate::disk::Identity;
+use crate::ExitReason;
 use crate::membership::foreign_peers::GracePeriod;
 use crate::peers::node::Mismatch;
+use crate::stored::Identity;
 
 /// The minimum time for the peers if their cluster contains a member with the peer URLs of this one. It is enough to
 /// stop a member and start it again from a snapshot.
@@ -43,7 +43,7 @@ pub(crate) async fn wait_for_mismatch(
     identity: Identity,
     client: PeerClient,
     election_timeout: Duration,
-) -> Ended {
+) -> ExitReason {
     let (initial, mut has_worked) = (&identity.initial, identity.has_worked);
     let mut grace_period = GracePeriod::default();
     let mut is_taken = None;
@@ -52,7 +52,7 @@ pub(crate) async fn wait_for_mismatch(
         has_worked |= raft.status().leader != 0;
         let now = Instant::now();
         let foreign_peers = match &*mismatch.borrow_and_update() {
-            Some(Mismatch::Removed { .. }) => return Ended::Removed,
+            Some(Mismatch::Removed { .. }) => return ExitReason::Removed,
             Some(Mismatch::ForeignPeers(foreign_peers)) if !has_worked => Some(foreign_peers.at(now)),
             _ => None,
         };
@@ -121,8 +121,8 @@ fn log_foreign_peers(initial: &Cluster, foreign_peers: &PeerClusters, left: Dura
     );
 }
 
-fn conflict(initial: &Cluster, theirs: ClusterId) -> Ended {
+fn conflict(initial: &Cluster, theirs: ClusterId) -> ExitReason {
     let ours = initial.id();
     error!(%ours, %theirs, "conflicting cluster ID");
-    Ended::Failed(format!("conflicting cluster ID to the target cluster ({ours} != {theirs}). Exiting."))
+    ExitReason::Failed(format!("conflicting cluster ID to the target cluster ({ours} != {theirs}). Exiting."))
 }

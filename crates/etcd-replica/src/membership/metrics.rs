@@ -18,7 +18,7 @@ use prometheus_client::registry::Registry;
 use crate::replica::ServerReplica;
 
 /// A feature gate: name, stage, and whether it is enabled.
-pub(crate) type Gate = (&'static str, &'static str, bool);
+pub type Gate = (&'static str, &'static str, bool);
 
 /// Promotions of learners that this member decided as the leader.
 #[derive(Debug, Default)]

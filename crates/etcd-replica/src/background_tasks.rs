@@ -1,0 +1,89 @@
+//! The background tasks of a member. Each runs until the member stops.
+
+use std::convert::Infallible;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+
+use crate::compaction::Retention;
+use crate::compaction::automatic::compact_automatically;
+use crate::corruption::checker::Checker;
+use crate::engine::Engine;
+use crate::leases::expiry::keep_leases;
+use crate::space::watch_space;
+use crate::v2::expiry::expire_v2_keys;
+use crate::versions::cluster_version::keep_cluster_version;
+use crate::versions::end_downgrade::end_downgrade;
+
+/// The options of the background tasks.
+#[derive(Debug, Clone)]
+pub struct TaskOptions {
+    /// The name to publish in the cluster.
+    pub name: String,
+    /// The URLs that clients should use.
+    pub client_urls: Vec<String>,
+    /// Whether to shorten the first election timeout.
+    pub fast_forward: bool,
+    /// The history that automatic compactions keep.
+    pub retention: Retention,
+    /// The interval of the check whether a downgrade is complete. Zero disables it.
+    pub downgrade_check_time: Duration,
+    /// The checks that compare the data of members.
+    pub corruption: CorruptionChecks,
+}
+
+/// The options of the checks that compare the data of members.
+#[derive(Debug, Clone, Copy)]
+pub struct CorruptionChecks {
+    /// Whether to check before the member serves clients: the gate `InitialCorruptCheck`.
+    pub initial: bool,
+    /// `--corrupt-check-time`. Zero disables the check.
+    pub interval: Duration,
+    /// `--compact-hash-check-time`, if the gate `CompactHashCheck` is on.
+    pub compactions: Option<Duration>,
+    /// The timeout for the response of a peer.
+    pub answer_timeout: Duration,
+}
+
+impl Engine {
+    /// Starts the background tasks. They end when the returned set is dropped; a task only ends by itself if it panics.
+    pub fn start_background_tasks(&self) -> JoinSet<Infallible> {
+        let (options, local) = (&self.tasks, self.identity.member_id);
+        let (raft, replica) = (|| self.raft.clone(), || self.replica.clone());
+        let (cluster, client) = (|| self.cluster.clone(), || self.peer_client.clone());
+        let mut tasks = JoinSet::new();
+        tasks.spawn(watch_space(replica()));
+        tasks.spawn(compact_automatically(options.retention, replica()));
+        tasks.spawn(expire_v2_keys(raft(), self.v2_keys.clone(), replica()));
+        tasks.spawn(keep_leases(raft(), replica()));
+        tasks.spawn(keep_cluster_version(raft(), replica(), cluster(), client(), local));
+        if !options.corruption.interval.is_zero() {
+            tasks.spawn(self.checker().check_periodically(options.corruption.interval));
+        }
+        if let Some(interval) = options.corruption.compactions {
+            tasks.spawn(self.checker().check_compactions(interval));
+        }
+        if !options.downgrade_check_time.is_zero() {
+            tasks.spawn(end_downgrade(
+                options.downgrade_check_time,
+                raft(),
+                replica(),
+                cluster(),
+                client(),
+                local,
+            ));
+        }
+        tasks
+    }
+
+    /// Returns a checker that compares the data of this member with the data of its peers.
+    pub(crate) fn checker(&self) -> Checker {
+        Checker {
+            replica: self.replica.clone(),
+            cluster: self.cluster.clone(),
+            client: self.peer_client.clone(),
+            local: self.identity.member_id,
+            timeout: self.tasks.corruption.answer_timeout,
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! The steps of a member between its start and its end.
+
+use std::convert::Infallible;
+
+use tracing::error;
+
+use super::Engine;
+use crate::leadership::fast_forward::fast_forward;
+use crate::leadership::transfer::transfer_leadership;
+use crate::membership::mismatch::wait_for_mismatch;
+use crate::membership::publish::publish;
+use crate::membership::waiting::report_waiting;
+use crate::versions::refuse_old_members;
+
+/// The reason why a member has stopped.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ExitReason {
+    /// A shutdown was requested, and all parts are stopped.
+    Stopped,
+    /// The member was removed from its cluster.
+    Removed,
+    /// A part of the member failed. The text is one line for the operator.
+    Failed(String),
+}
+
+impl Engine {
+    /// Completes when the member cannot continue, because Raft has stopped or the cluster refuses this member.
+    pub fn failure(&self) -> impl Future<Output = ExitReason> + use<> {
+        let mut stopped = self.raft.stopped();
+        let refused = wait_for_mismatch(
+            self.mismatch.subscribe(),
+            self.raft.clone(),
+            self.identity.clone(),
+            self.peer_client.clone(),
+            self.election_timeout,
+        );
+        async move {
+            tokio::select! {
+                reason = refused => reason,
+                reason = stopped.wait_for(Option::is_some) => {
+                    let reason = reason.ok().and_then(|reason| reason.as_deref().map(str::to_owned));
+                    ExitReason::Failed(reason.unwrap_or_else(|| "the raft thread has stopped".to_owned()))
+                }
+            }
+        }
+    }
+
+    /// Waits until the cluster has a leader, publishes the name and client URLs of this member, and compares its data
+    /// with that of the others if the options ask for it. Logs meanwhile which members are missing.
+    ///
+    /// # Errors
+    /// If the member must not serve clients. The text is one line for the operator.
+    pub async fn join(&self) -> Result<(), String> {
+        tokio::select! {
+            published = self.publish() => published?,
+            never = self.report_waiting() => match never {},
+        }
+        if self.tasks.corruption.initial {
+            self.checker().check_before_serving().await?;
+        }
+        Ok(())
+    }
+
+    /// Transfers the leadership to another voter, if this member is the leader. Takes at most two seconds.
+    pub async fn transfer_leadership(&self) {
+        transfer_leadership(self, self.identity.member_id).await;
+    }
+
+    /// Ends all watch streams. They do not end by themselves.
+    pub fn end_watches(&self) {
+        self.hub.close();
+        self.v2_keys.end_watches();
+    }
+
+    /// Stops the threads of Raft, and closes the connections to other members. Requests that wait for a proposal fail.
+    pub async fn stop(&self) {
+        let raft = self.raft.clone();
+        if tokio::task::spawn_blocking(move || raft.stop()).await.is_err() {
+            error!("the raft threads have failed");
+        }
+        self.waiters.abandon();
+        self.transport.stop().await;
+    }
+
+    /// Closes the database. [`Engine::stop`] must have completed.
+    pub fn close(self) {
+        if let Err(error) = self.storage.close() {
+            error!(%error, "cannot close the database; the next start restores the missing changes from the log");
+        }
+    }
+
+    async fn publish(&self) -> Result<(), String> {
+        let Self { identity, tasks, .. } = self;
+        refuse_old_members(&self.raft, &self.cluster, identity, &self.peer_client).await?;
+        let published = publish(&self.replica, identity.member_id, &tasks.name, &tasks.client_urls).await;
+        published.map_err(|error| error.to_string())
+    }
+
+    /// Shortens the first election timeout, and logs which members are missing.
+    async fn report_waiting(&self) -> Infallible {
+        if self.tasks.fast_forward {
+            fast_forward(&self.raft, &self.transport, &self.identity.initial).await;
+        }
+        report_waiting(&self.transport, &self.identity.initial, self.identity.member_id).await
+    }
+}
