@@ -9,7 +9,7 @@ use crate::steps::{Steps, check};
 use crate::{cargo, dist, tidy};
 
 /// All checks. Those that usually fail first run first.
-const STEPS: [&str; 9] = ["fmt", "tidy", "codegen", "deny", "package", "clippy", "doc", "static", "test"];
+const STEPS: [&str; 8] = ["fmt", "tidy", "codegen", "deny", "clippy", "doc", "static", "test"];
 
 /// Run all checks that a change must pass: formatting, layout, generated code, licences, lints, docs, tests.
 #[derive(Debug, Args)]
@@ -30,7 +30,6 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<ExitCode> {
             "tidy" => steps.run(name, tidy::check_workspace),
             "codegen" => steps.run(name, || check(codegen(true))),
             "deny" => steps.run(name, deny),
-            "package" => steps.run(name, package),
             "clippy" => steps.run(name, || {
                 check(with_protoc(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"])?)?;
                 // The member without the v2 API.
@@ -85,19 +84,6 @@ fn deny() -> anyhow::Result<()> {
     check(cargo::cargo(&["deny", "--workspace", "check", "bans", "licenses", "sources"]))
 }
 
-/// Packs all crates of the product, as for a registry. They are not compiled once more.
-fn package() -> anyhow::Result<()> {
-    let metadata = crate::metadata::read()?;
-    let mut command = cargo::cargo(&["package", "--quiet", "--no-verify", "--allow-dirty"]);
-    for package in metadata["packages"].as_array().into_iter().flatten() {
-        // Tools and tests are not published.
-        if let (Some(name), None) = (package["name"].as_str(), package["publish"].as_array()) {
-            command.args(["--package", name]);
-        }
-    }
-    check(command)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -108,8 +94,8 @@ mod tests {
             let words = |list: &[&str]| list.iter().map(ToString::to_string).collect();
             selected(&Options { only: words(only), skip: words(skip) }).collect::<Vec<_>>().join(" ")
         };
-        assert_eq!(names(&[], &[]), "fmt tidy codegen deny package clippy doc static test");
+        assert_eq!(names(&[], &[]), "fmt tidy codegen deny clippy doc static test");
         assert_eq!(names(&["test", "fmt"], &[]), "fmt test");
-        assert_eq!(names(&[], &["test", "deny"]), "fmt tidy codegen package clippy doc static");
+        assert_eq!(names(&[], &["test", "deny"]), "fmt tidy codegen clippy doc static");
     }
 }

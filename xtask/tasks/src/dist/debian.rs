@@ -108,6 +108,7 @@ pub(super) fn build(
     scratch: &Path,
     output: &Path,
     version: &str,
+    maintainer: &str,
     compression: Compression,
 ) -> anyhow::Result<Vec<PathBuf>> {
     let architecture = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
@@ -115,7 +116,7 @@ pub(super) fn build(
     for package in &PACKAGES {
         let root = scratch.join(package.name);
         lay_out(package, release, &root)?;
-        write_control(package, &root, version, architecture)?;
+        write_control(package, &root, version, maintainer, architecture)?;
         let path = output.join(format!("{}_{version}_{architecture}.deb", package.name));
         let mut command = Command::new("dpkg-deb");
         command.args(["--root-owner-group", &format!("-z{}", compression.0), "-Zgzip", "--build"]);
@@ -143,14 +144,19 @@ fn lay_out(package: &Package, release: &Path, root: &Path) -> anyhow::Result<()>
     Ok(())
 }
 
-fn write_control(package: &Package, root: &Path, version: &str, architecture: &str) -> anyhow::Result<()> {
+fn write_control(
+    package: &Package,
+    root: &Path,
+    version: &str,
+    maintainer: &str,
+    architecture: &str,
+) -> anyhow::Result<()> {
     let control = root.join("DEBIAN");
     fs::create_dir_all(&control)?;
     let Package { name, about, fields, .. } = package;
     let text = format!(
         "Package: {name}\nVersion: {version}\nArchitecture: {architecture}\nSection: net\nPriority: optional\n\
-         Maintainer: etcd-rs <root@localhost>\n\
-         Homepage: https://github.com/etcd-rs/etcd\n{}{}Description: {about}\n \
+         Maintainer: {maintainer}\n{}{}Description: {about}\n \
          etcd keeps the data that a distributed system must not lose, on several hosts at once.\n",
         fields.join("\n"),
         if fields.is_empty() { "" } else { "\n" },

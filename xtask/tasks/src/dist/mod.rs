@@ -57,6 +57,9 @@ pub(crate) struct Options {
     /// Compression of all files, from 0 (fast) to 9 (small)
     #[arg(long, value_name = "LEVEL", default_value_t = 9, value_parser = clap::value_parser!(u8).range(0..=9))]
     compression: u8,
+    /// The maintainer of the Debian packages
+    #[arg(long, value_name = "NAME <ADDRESS>", default_value = "local build <root@localhost>")]
+    maintainer: String,
     /// Make no Debian packages
     #[arg(long)]
     skip_debian: bool,
@@ -90,7 +93,14 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<ExitCode> {
     let compression = Compression(options.compression);
     let mut files = vec![archive(&output, &name, compression)?];
     if !options.skip_debian {
-        files.extend(debian::build(&release, scratch.path(), &output, &version, compression)?);
+        files.extend(debian::build(
+            &release,
+            scratch.path(),
+            &output,
+            &version,
+            &options.maintainer,
+            compression,
+        )?);
     }
     write_checksums(&output, &files)?;
     for file in files {

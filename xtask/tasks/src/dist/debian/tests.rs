@@ -29,7 +29,8 @@ fn check(script: &str) {
     });
     let programs = server_binary().unwrap().canonicalize().unwrap().parent().unwrap().to_owned();
     fill(&release, &programs);
-    let built = build(&release, &layout, &packages, "0.1.0", Compression(0)).unwrap();
+    let built =
+        build(&release, &layout, &packages, "0.1.0", "test <root@localhost>", Compression(0)).unwrap();
     let mut script =
         format!("{}\nserver={:?} client={:?}\n{script}", include_str!("host.sh"), built[0], built[1]);
     if let Some(package) = newer_package() {
