@@ -174,11 +174,11 @@ fn binary(options: &Options, before: Option<&State>) -> anyhow::Result<PathBuf> 
         None => {
             let was_release = before.is_some_and(|state| state.binary.ends_with("release/etcd"));
             let profile = if options.release || was_release { "release" } else { "cluster" };
-            eprintln!("building the server and etcdctl (the first build takes a few minutes)");
+            eprintln!("building the server, etcdctl and etcdutl (the first build takes a few minutes)");
             if profile == "cluster" {
                 eprintln!("this build is not optimised; use --release to measure its speed");
             }
-            let [server, _etcdctl] = cargo::build(["etcd", "etcdctl"], profile, "")?;
+            let [server, ..] = cargo::build(["etcd", "etcdctl", "etcdutl"], profile, "")?;
             Ok(server)
         }
         Some(path) => {
