@@ -45,12 +45,9 @@ pub enum OptionsError {
     Twice(String),
     /// The signing method is missing or unknown.
     #[error(
-        "sign-method {0:?} is not known; use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, HS256, HS384, HS512 or EdDSA"
+        "sign-method {0:?} is not known; use RS256, RS384, RS512, PS256, PS384, PS512, ES256, ES384, ES512, HS256, HS384, HS512 or EdDSA"
     )]
     SignMethod(String),
-    /// The signing method ES512 is not supported.
-    #[error("sign-method ES512 is not available: there is no P-521 here; use ES384, ES256 or EdDSA")]
-    Es512,
     /// The TTL is not a valid duration.
     #[error("ttl {0:?} is not a duration such as 5m")]
     Ttl(String),
@@ -100,9 +97,6 @@ fn jwt(
         found.map(|(_, value)| (*value).to_owned()).filter(|value| !value.is_empty())
     };
     let method = get("sign-method").unwrap_or_default();
-    if method == "ES512" {
-        return Err(OptionsError::Es512);
-    }
     let algorithm = Algorithm::named(&method).ok_or(OptionsError::SignMethod(method))?;
     let ttl = match get("ttl") {
         Some(text) => duration(&text).ok_or(OptionsError::Ttl(text))?,

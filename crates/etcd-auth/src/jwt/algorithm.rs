@@ -1,8 +1,6 @@
 //! Signing algorithms.
 
 /// The algorithm of a token's signature.
-///
-/// ES512 is not supported, because it needs the curve P-521.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Algorithm {
@@ -22,6 +20,8 @@ pub enum Algorithm {
     Es256,
     /// ECDSA, P-384.
     Es384,
+    /// ECDSA, P-521.
+    Es512,
     /// HMAC, SHA-256.
     Hs256,
     /// HMAC, SHA-384.
@@ -34,7 +34,7 @@ pub enum Algorithm {
 
 impl Algorithm {
     /// All algorithms.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::Rs256,
         Self::Rs384,
         Self::Rs512,
@@ -43,6 +43,7 @@ impl Algorithm {
         Self::Ps512,
         Self::Es256,
         Self::Es384,
+        Self::Es512,
         Self::Hs256,
         Self::Hs384,
         Self::Hs512,
@@ -60,6 +61,7 @@ impl Algorithm {
             Self::Ps512 => "PS512",
             Self::Es256 => "ES256",
             Self::Es384 => "ES384",
+            Self::Es512 => "ES512",
             Self::Hs256 => "HS256",
             Self::Hs384 => "HS384",
             Self::Hs512 => "HS512",

@@ -174,6 +174,9 @@ fn ecdsa_of(
         Algorithm::Es384 => {
             Some((&signature::ECDSA_P384_SHA384_FIXED_SIGNING, &signature::ECDSA_P384_SHA384_FIXED))
         }
+        Algorithm::Es512 => {
+            Some((&signature::ECDSA_P521_SHA512_FIXED_SIGNING, &signature::ECDSA_P521_SHA512_FIXED))
+        }
         _ => None,
     }
 }

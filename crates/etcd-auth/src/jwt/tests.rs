@@ -28,6 +28,7 @@ fn files(algorithm: Algorithm) -> Vec<(Option<&'static [u8]>, &'static [u8])> {
             vec![(Some(pem!("p256-pub.pem")), pem!("p256-sec1.pem")), (None, pem!("p256-pkcs8.pem"))]
         }
         Algorithm::Es384 => vec![(Some(pem!("p384-pub.pem")), pem!("p384-sec1.pem"))],
+        Algorithm::Es512 => vec![(Some(pem!("p521-pub.pem")), pem!("p521-sec1.pem"))],
         Algorithm::EdDsa => vec![(Some(pem!("ed25519-pub.pem")), pem!("ed25519.pem"))],
         _ => vec![
             (Some(pem!("rsa-pub.pem")), pem!("rsa-pkcs1.pem")),
@@ -122,6 +123,13 @@ fn a_token_from_openssl_is_verified() {
     let jwt = new(Algorithm::Rs256, Some(pem!("rsa-pub.pem")), None).unwrap();
     let token = include_str!("../../testdata/openssl-rs256.jwt");
     assert_eq!(verify(&jwt, token, NOW), Some(Identity::new("ann", 7)));
+}
+
+#[test]
+fn an_es512_token_of_etcd_3_7_1_is_verified() {
+    let jwt = new(Algorithm::Es512, Some(pem!("p521-pub.pem")), None).unwrap();
+    let token = include_str!("../../testdata/etcd-es512.jwt");
+    assert_eq!(verify(&jwt, token, NOW).as_ref().map(Identity::user), Some("root"));
 }
 
 #[test]

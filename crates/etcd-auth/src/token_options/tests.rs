@@ -32,10 +32,6 @@ fn errors_name_the_mistake() {
     check("jwt,a=b=c", "\"a=b=c\" is not an option; write name=value");
     check("jwt,ttl=1s,ttl=2s", "option ttl is given twice");
     check("jwt,sign-method=RS256,ttl=soon", "ttl \"soon\" is not a duration such as 5m");
-    check(
-        "jwt,sign-method=ES512",
-        "sign-method ES512 is not available: there is no P-521 here; use ES384, ES256 or EdDSA",
-    );
     assert!(parse("jwt").unwrap_err().to_string().starts_with("sign-method \"\" is not known; use RS256"));
     assert!(
         parse("jwt,sign-method=none")

@@ -149,6 +149,7 @@ fn signed_tokens_survive_a_restart() {
         ("RS256", "rsa-pkcs1.pem", "rsa-pub.pem"),
         ("PS512", "rsa-pkcs8.pem", "rsa-pub.pem"),
         ("ES256", "p256-sec1.pem", "p256-pub.pem"),
+        ("ES512", "p521-sec1.pem", "p521-pub.pem"),
         ("EdDSA", "ed25519.pem", "ed25519-pub.pem"),
     ] {
         if is_go_3_4() && method == "EdDSA" {
@@ -196,7 +197,6 @@ fn invalid_token_flags_prevent_the_start() {
     for (flag, said) in [
         ("--auth-token=nonsense", "etcd: --auth-token: unknown token type \"nonsense\""),
         ("--auth-token=jwt", "etcd: --auth-token: sign-method \"\" is not known"),
-        ("--auth-token=jwt,sign-method=ES512", "etcd: --auth-token: sign-method ES512 is not available"),
         ("--auth-token=jwt,sign-method=RS256", "etcd: --auth-token: missing key data"),
         (
             "--auth-token=jwt,sign-method=RS256,pub-key=/none",
