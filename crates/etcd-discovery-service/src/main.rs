@@ -156,7 +156,8 @@ fn tls(arguments: &Arguments) -> anyhow::Result<Option<Arc<Tls>>> {
 
 fn storage(endpoints: Vec<String>, arguments: &Arguments) -> anyhow::Result<Storage> {
     let client = pair(&arguments.endpoints_cert, &arguments.endpoints_key);
-    if client.is_none() && arguments.endpoints_cacert.is_none() {
+    let has_https = endpoints.iter().any(|endpoint| endpoint.starts_with("https:"));
+    if client.is_none() && arguments.endpoints_cacert.is_none() && !has_https {
         return Ok(Storage::new(endpoints)?);
     }
     let trusted_ca = arguments.endpoints_cacert.clone();

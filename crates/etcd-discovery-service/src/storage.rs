@@ -29,9 +29,18 @@ pub enum StorageError {
     /// The last endpoint has failed.
     #[error("the storage does not respond")]
     Unreachable(#[source] reqwest::Error),
+    /// The TLS connection to the last endpoint has failed.
+    #[error("the storage does not respond: {0}")]
+    Tls(String),
     /// The response is too large.
     #[error("the response of the storage is too large")]
     TooLarge,
+}
+
+impl StorageError {
+    fn unreachable(error: reqwest::Error) -> Self {
+        etcd_tls::describe(&error).map_or(Self::Unreachable(error), Self::Tls)
+    }
 }
 
 /// The client of the storage. Clones are cheap.
@@ -152,10 +161,10 @@ impl Storage {
                     return Ok(response);
                 }
                 Err(error) if error.is_connect() || request.method == Method::GET => last = Some(error),
-                Err(error) => return Err(StorageError::Unreachable(error)),
+                Err(error) => return Err(StorageError::unreachable(error)),
             }
         }
-        Err(last.map_or(StorageError::NoEndpoint, StorageError::Unreachable))
+        Err(last.map_or(StorageError::NoEndpoint, StorageError::unreachable))
     }
 
     fn build(

@@ -1,14 +1,12 @@
 //! The members of a cluster, found in DNS.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use etcd_cli::{Code, Failure, chain};
 use etcd_dns::Endpoint;
 use etcd_net::{Address, Dialer, Resolver, START_LIMIT, wait_for};
-use etcd_tls::tokio_rustls::TlsConnector;
 use etcd_tls::{Options, Tls};
 use tokio::time::timeout;
 use tracing::{info, warn};
@@ -96,7 +94,7 @@ async fn shake_hands(tls: &Tls, endpoint: &Endpoint) -> Result<(), String> {
     let opened = async {
         let config = tls.client_config().map_err(|error| chain(&error))?;
         let name = tls.server_name(host).map_err(|error| chain(&error))?;
-        let connection = TlsConnector::from(Arc::clone(&config)).connect(name, stream).await;
+        let connection = etcd_tls::connect(config, name, stream).await;
         connection.map(drop).map_err(|error| error.to_string())
     };
     timeout(HANDSHAKE_TIMEOUT, opened).await.unwrap_or_else(|_| Err("i/o timeout".to_owned()))

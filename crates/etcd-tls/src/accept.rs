@@ -7,12 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rustls::{CertificateError, InvalidMessage, PeerIncompatible};
+use rustls::{InvalidMessage, PeerIncompatible};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
+use crate::describe::{cause, reworded};
+use crate::refusal::Refusal;
 use crate::tls::Tls;
 
 /// The maximum duration of a handshake.
@@ -54,16 +56,20 @@ pub enum HandshakeError {
     #[error("this port has no certificate")]
     NoCertificate,
     /// The client does not use TLS. Most likely it uses plain HTTP.
-    #[error("the client does not use TLS; use an https URL for this port")]
+    #[error(
+        "tls: first record does not look like a TLS handshake: the client does not use TLS; use an https URL for this port"
+    )]
     PlainText,
     /// The client supports only TLS 1.1 or older, or only versions that this port does not allow.
-    #[error("the client supports no TLS version that this port allows")]
+    #[error(
+        "tls: client offered only unsupported versions: it supports no TLS version that this port allows"
+    )]
     Version,
     /// The client's certificate is valid but has none of the allowed names. The text is etcd's.
     #[error("client certificate authentication failed")]
     NotAllowed,
     /// Any other error: the connection was closed, there is no common cipher suite, or a certificate was
-    /// rejected.
+    /// rejected. The text is Go's.
     #[error("{0}")]
     Failed(io::Error),
 }
@@ -140,11 +146,11 @@ impl Acceptor {
     {
         let config = self.tls.server_config().ok_or(HandshakeError::NoCertificate)?;
         let slot = Slot::take(&self.pending);
-        let handshake = TlsAcceptor::from(config).accept(stream);
+        let handshake = Refusal::recorded(TlsAcceptor::from(config).accept(stream));
         tokio::select! {
             biased;
             outcome = tokio::time::timeout(self.pending.timeout, handshake) => match outcome {
-                Ok(outcome) => outcome.map_err(failed),
+                Ok((outcome, refusal)) => outcome.map_err(|error| failed(error, refusal)),
                 Err(_) => Err(HandshakeError::Timeout),
             },
             () = slot.ended.notified() => Err(HandshakeError::TooMany),
@@ -158,14 +164,14 @@ impl fmt::Debug for Acceptor {
     }
 }
 
-fn failed(error: io::Error) -> HandshakeError {
-    let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
-    match cause {
+fn failed(error: io::Error, refusal: Option<Refusal>) -> HandshakeError {
+    match refusal {
+        Some(Refusal::NotAllowed) => return HandshakeError::NotAllowed,
+        Some(refusal) => return HandshakeError::Failed(io::Error::new(error.kind(), refusal)),
+        None => {}
+    }
+    match cause(&error) {
         Some(rustls::Error::InvalidMessage(InvalidMessage::InvalidContentType)) => HandshakeError::PlainText,
-        // Only the check of allowed names returns this error for a client, see `ClientVerifier`.
-        Some(rustls::Error::InvalidCertificate(CertificateError::NotValidForName)) => {
-            HandshakeError::NotAllowed
-        }
         // Clients older than TLS 1.2 also send no signature algorithms. rustls reports that first.
         Some(rustls::Error::PeerIncompatible(
             PeerIncompatible::SignatureAlgorithmsExtensionRequired
@@ -173,7 +179,7 @@ fn failed(error: io::Error) -> HandshakeError {
             | PeerIncompatible::Tls12NotOffered
             | PeerIncompatible::Tls12NotOfferedOrEnabled,
         )) => HandshakeError::Version,
-        _ => HandshakeError::Failed(error),
+        _ => HandshakeError::Failed(reworded(error)),
     }
 }
 

@@ -1,24 +1,20 @@
 //! Checks that a peer's certificate matches the IP address of its connection.
 
+mod reverse;
+
 use std::net::IpAddr;
 
 use tokio::net::lookup_host;
-use tokio::task::spawn_blocking;
 
-use crate::facts::Facts;
+use crate::x509::{Certificate, check_hostname};
 
 /// The certificate does not match the address of the connection.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AddressError {
-    /// The certificate has IP addresses, but not this one.
-    #[error("x509: certificate is valid for {}, not {remote}", join(addresses))]
-    Address {
-        /// The address of the connection.
-        remote: IpAddr,
-        /// The addresses in the certificate.
-        addresses: Vec<IpAddr>,
-    },
+    /// The certificate has IP addresses, but not this one. The text lists them.
+    #[error("{0}")]
+    Address(String),
     /// The certificate has host names, but none of them belongs to this address.
     #[error("tls: \"{remote}\" does not match any of DNSNames {names:?}{}", because(reason.as_deref()))]
     Names {
@@ -40,8 +36,8 @@ pub enum AddressError {
 /// - It has neither IP addresses nor host names.
 /// - It has the IP address `remote`.
 /// - It has a host name that resolves to `remote`.
-/// - The reverse lookup of `remote` gives a name that matches one of its host names. Wildcards are only
-///   considered here.
+/// - The reverse lookup of `remote` gives names, and one of them matches one of its host names. Wildcards are
+///   only considered here.
 ///
 /// The system's resolver is used. The caller must set a time limit.
 ///
@@ -50,22 +46,24 @@ pub enum AddressError {
 /// # Source
 /// etcd `client/pkg/transport/listener_tls.go` `checkCertSAN`.
 pub async fn check(certificate: &[u8], remote: IpAddr) -> Result<(), AddressError> {
-    let facts = Facts::of(certificate).ok_or(AddressError::Malformed)?;
+    let certificate = Certificate::parse(certificate).map_err(|_| AddressError::Malformed)?;
     let remote = remote.to_canonical();
-    if facts.addresses.contains(&remote) || (facts.addresses.is_empty() && facts.dns_names.is_empty()) {
+    let Err(mismatch) = check_hostname(&certificate, &remote.to_string()) else { return Ok(()) };
+    if !certificate.extensions.alt_names.has_hosts() {
         return Ok(());
     }
-    if facts.dns_names.is_empty() {
-        return Err(AddressError::Address { remote, addresses: facts.addresses });
+    let names = certificate.extensions.alt_names.dns;
+    if names.is_empty() {
+        return Err(AddressError::Address(mismatch.to_string()));
     }
     let mut reason = None;
-    match spawn_blocking(move || dns_lookup::lookup_addr(&remote)).await {
-        Ok(Ok(name)) if matches_any(&facts.dns_names, &name) => return Ok(()),
-        Ok(Ok(_)) => {}
-        Ok(Err(error)) => reason = Some(error.to_string()),
-        Err(error) => reason = Some(error.to_string()),
+    match reverse::names(remote).await {
+        Ok(found) if found.iter().any(|found| matches_any(&names, found)) => return Ok(()),
+        Ok(_) => {}
+        Err(error) if error.is_no_records_found() => reason = Some(format!("lookup {remote}: no such host")),
+        Err(error) => reason = Some(format!("lookup {remote}: {error}")),
     }
-    for name in facts.dns_names.iter().filter(|name| !name.starts_with("*.")) {
+    for name in names.iter().filter(|name| !name.starts_with("*.")) {
         match lookup_host((name.as_str(), 0)).await {
             Ok(mut found) => {
                 if found.any(|found| found.ip().to_canonical() == remote) {
@@ -75,7 +73,7 @@ pub async fn check(certificate: &[u8], remote: IpAddr) -> Result<(), AddressErro
             Err(error) => reason = Some(error.to_string()),
         }
     }
-    Err(AddressError::Names { remote, names: facts.dns_names, reason })
+    Err(AddressError::Names { remote, names, reason })
 }
 
 /// Returns whether the host name `found` is one of `names` or matches one of their wildcards.
@@ -85,11 +83,6 @@ pub(crate) fn matches_any(names: &[String], found: &str) -> bool {
         Some(domain) if domain.starts_with('.') => found.ends_with(domain),
         _ => name == found,
     })
-}
-
-fn join(addresses: &[IpAddr]) -> String {
-    let texts: Vec<String> = addresses.iter().map(ToString::to_string).collect();
-    texts.join(", ")
 }
 
 fn because(reason: Option<&str>) -> String {

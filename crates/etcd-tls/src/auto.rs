@@ -14,9 +14,9 @@ use rcgen::{
 use rustls::crypto::aws_lc_rs;
 use time::OffsetDateTime;
 
-use crate::facts::Facts;
 use crate::options::Pair;
 use crate::pem;
+use crate::x509::{Certificate, check_hostname};
 
 const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
@@ -104,18 +104,15 @@ fn renewal_reason(pair: &Pair, hosts: &[String], now: SystemTime) -> Option<Rene
     let Ok(key) = pem::certified_key(pair, &aws_lc_rs::default_provider()) else {
         return Some(RenewalReason::Unusable);
     };
-    let Some(facts) = key.cert.first().and_then(|leaf| Facts::of(leaf)) else {
+    let Some(leaf) = key.cert.first().and_then(|leaf| Certificate::parse(leaf).ok()) else {
         return Some(RenewalReason::Unusable);
     };
-    let validity = facts.not_after.duration_since(facts.not_before).unwrap_or_default();
+    let validity = leaf.not_after().duration_since(leaf.not_before()).unwrap_or_default();
     let reserve = (validity / 3).min(Duration::from_secs(30 * 24 * 60 * 60));
-    if now + reserve >= facts.not_after {
+    if now + reserve >= leaf.not_after() {
         return Some(RenewalReason::Expiring);
     }
-    let has = |host: &String| match host.parse::<IpAddr>() {
-        Ok(address) => facts.addresses.contains(&address.to_canonical()),
-        Err(_) => facts.dns_names.contains(host),
-    };
+    let has = |host: &String| check_hostname(&leaf, host).is_ok();
     (!hosts.iter().all(has)).then_some(RenewalReason::OtherHosts)
 }
 

@@ -91,7 +91,7 @@ pub enum LoadError {
     /// Allowed names were given, but certificates are not verified.
     #[error("the names in certificates cannot be checked if certificates are not verified")]
     NamesUnverified,
-    /// An allowed host name is not valid.
+    /// The name of a server is not valid.
     #[error("{name:?} is neither a host name nor an IP address")]
     Hostname {
         /// As given.
@@ -143,10 +143,7 @@ impl LoadError {
                 "remove the password, for example with 'openssl pkey', and set the file mode to 0600"
                     .to_owned()
             }
-            Self::UnsupportedKey { .. } => {
-                "use an RSA key of 2048 bits or more, an ECDSA key on P-256 or P-384, or an Ed25519 key"
-                    .to_owned()
-            }
+            Self::UnsupportedKey { .. } => "create a new key, and a certificate for it".to_owned(),
             Self::KeyMismatch { .. } => format!(
                 "check that --{prefix}cert-file and --{prefix}key-file belong together, and that the \
                  member's own certificate is the first one in its file"
@@ -158,18 +155,16 @@ impl LoadError {
                 "--{prefix}cert-allowed-cn and --{prefix}cert-allowed-hostname need --{prefix}cert-file and \
                  --{prefix}trusted-ca-file; certificates of --{prefix}auto-tls have no verified names"
             ),
-            Self::Hostname { .. } => format!("correct --{}cert-allowed-hostname", or_client(prefix)),
-            Self::CipherSuite { .. } | Self::NoCipherSuite { .. } => {
-                "see docs/security.md for the names of --cipher-suites".to_owned()
+            Self::Hostname { .. } => "correct the host of the URL".to_owned(),
+            Self::NoCipherSuite { .. } => {
+                "add an ECDHE suite with AES-GCM or ChaCha20 to --cipher-suites; CBC suites are not supported"
+                    .to_owned()
             }
+            Self::CipherSuite { .. } => "see docs/security.md for the names of --cipher-suites".to_owned(),
             Self::NoSystemRoots { .. } => format!("set --{prefix}trusted-ca-file"),
             Self::Rustls(_) => "inspect the certificates with 'openssl x509 -text'".to_owned(),
         }
     }
-}
-
-fn or_client(prefix: &str) -> &str {
-    if prefix.is_empty() { "client-" } else { prefix }
 }
 
 /// Formats an I/O error as Go does: without the error number, and in lower case.

@@ -5,12 +5,16 @@
 //!   files. Open connections are not affected. If a new file is invalid, the old configuration stays in use.
 //! - [`Acceptor`] performs server-side handshakes. Their duration and number are limited.
 //! - [`auto`] creates and renews certificates for `--auto-tls`.
-//! - [`client_config`] creates a configuration for a client.
+//! - [`client_config`] creates a configuration for a client, and [`connect()`] performs its handshake.
+//!
+//! Files, chains, names and handshakes follow the rules of Go's `crypto/x509` and `crypto/tls`, and errors have
+//! Go's texts.
 //!
 //! The only crypto provider is aws-lc-rs. Every configuration names it, so nothing depends on a default of the
 //! process. Private keys never appear in logs or debug output.
 //!
-//! This crate reads files, the system's certificates and the clock. It does not listen, connect or use HTTP.
+//! This crate reads files, the system's certificates and the clock, and looks up the names of peers. It does not
+//! listen, dial or use HTTP.
 //!
 //! ```
 //! use std::time::SystemTime;
@@ -24,16 +28,17 @@
 //! ```
 
 mod error;
+mod groups;
 mod options;
 mod suites;
 
-mod facts;
 mod pem;
+mod refusal;
 mod revoked;
 mod roots;
 mod rules;
 mod verify;
-mod version1;
+mod x509;
 
 mod reload;
 mod tls;
@@ -41,14 +46,19 @@ mod tls;
 mod accept;
 pub mod address;
 pub mod auto;
+mod connect;
+mod describe;
 
 pub use accept::{Acceptor, HandshakeError};
+pub use connect::{ClientStream, connect};
+pub use describe::describe;
 pub use error::LoadError;
-pub use facts::{common_name, not_after};
 pub use options::{Options, Pair, Version};
+pub use pem::certificates;
 pub use reload::reload_changed_files;
 pub use suites::{CipherSuites, UnavailableSuites};
 pub use tls::{Certificate, Change, Role, Tls, client_config};
+pub use x509::{common_name, not_after};
 pub use {rustls, tokio_rustls};
 
 #[cfg(test)]

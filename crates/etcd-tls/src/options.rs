@@ -9,7 +9,7 @@ use crate::suites::CipherSuites;
 pub struct Pair {
     /// The certificate, followed by its intermediate certificates.
     pub cert: PathBuf,
-    /// The key in PKCS#1, PKCS#8 or SEC1 format: RSA, ECDSA P-256, ECDSA P-384 or Ed25519.
+    /// The key in PKCS#1, PKCS#8 or SEC1 format: RSA, ECDSA (P-256, P-384, P-521) or Ed25519.
     pub key: PathBuf,
 }
 

@@ -1,104 +1,79 @@
-//! Checks beyond a valid certificate chain: allowed names and revocation.
+//! The decision about the certificates of the other side: chain, revocation and allowed names.
 
-use std::fmt;
 use std::sync::Arc;
 
-use rustls::client::verify_server_name;
-use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, Error, OtherError};
+use rustls::pki_types::{CertificateDer, UnixTime};
 
 use crate::error::LoadError;
-use crate::facts::Facts;
 use crate::options::Options;
+use crate::refusal::{Refusal, parse};
 use crate::revoked::Revoked;
-use crate::version1::Version1;
+use crate::x509::{self, Certificate, Pool, Usage, check_hostname};
 
-/// The allowed names and the revoked certificates.
+/// The trusted certificates, the revoked ones, and the allowed names.
 #[derive(Debug)]
 pub(crate) struct Rules {
-    names: Names,
-    revoked: Arc<Revoked>,
+    pub(crate) roots: Arc<Pool>,
+    pub(crate) revoked: Arc<Revoked>,
+    pub(crate) names: Names,
 }
 
+/// The names of which a certificate must have one.
 #[derive(Debug, Clone)]
-enum Names {
+pub(crate) enum Names {
     Any,
     Common(Vec<String>),
-    Host(Vec<ServerName<'static>>),
-}
-
-/// Replaces the error for a name that is not allowed, so that rustls sends the client the alert
-/// `bad_certificate`, as etcd does. rustls derives the alert from the error.
-pub(crate) fn to_bad_certificate(error: Error) -> Error {
-    match error {
-        Error::InvalidCertificate(CertificateError::Other(OtherError(cause))) if cause.is::<NotAllowed>() => {
-            CertificateError::NotValidForName.into()
-        }
-        error => error,
-    }
-}
-
-/// The certificate is valid, but its name is not allowed.
-#[derive(thiserror::Error)]
-#[error("client certificate authentication failed")]
-struct NotAllowed;
-
-/// rustls prints such errors with their `Debug` text.
-impl fmt::Debug for NotAllowed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(self, f)
-    }
+    Host(Vec<String>),
 }
 
 impl Rules {
-    pub(crate) fn new(options: &Options, revoked: Arc<Revoked>) -> Result<Self, LoadError> {
-        let (cns, hostnames) = (&options.allowed_cns, &options.allowed_hostnames);
-        let names = match (cns.is_empty(), hostnames.is_empty()) {
-            (true, true) => Names::Any,
-            (false, true) => Names::Common(cns.clone()),
-            (true, false) => Names::Host(hostnames.iter().map(|name| host(name)).collect::<Result<_, _>>()?),
-            (false, false) => {
-                return Err(LoadError::ExclusiveNames { cns: cns.clone(), hostnames: hostnames.clone() });
-            }
-        };
-        Ok(Self { names, revoked })
-    }
-
+    /// Checks the certificates of a handshake. `host` is the name that a server must have.
+    ///
     /// # Source
-    /// etcd `client/pkg/transport/listener.go` `baseConfig`, `listener_tls.go` `checkCRL`.
-    pub(crate) fn check(&self, chain: &[&CertificateDer<'_>]) -> Result<(), Error> {
-        let bad = || Error::InvalidCertificate(CertificateError::BadEncoding);
-        if !self.revoked.is_empty() {
-            for certificate in chain {
-                let facts = Facts::of(certificate).ok_or_else(bad)?;
-                if self.revoked.contains(&facts) {
-                    return Err(CertificateError::Revoked.into());
-                }
-            }
+    /// Go `crypto/tls` `processCertsFromClient` and `verifyServerCertificate`.
+    pub(crate) fn check(
+        &self,
+        leaf: &CertificateDer<'_>,
+        others: &[CertificateDer<'_>],
+        usage: Usage,
+        host: Option<&str>,
+        now: UnixTime,
+    ) -> Result<(), Refusal> {
+        let leaf = parse(leaf, usage)?;
+        let mut intermediates = Pool::default();
+        for der in others {
+            intermediates.add(parse(der, usage)?);
         }
-        let leaf = chain.first().ok_or_else(bad)?;
-        let allowed = match &self.names {
-            Names::Any => true,
-            Names::Common(names) => {
-                // As in Go, a missing common name is the same as an empty one.
-                let name = Facts::of(leaf).ok_or_else(bad)?.common_name.unwrap_or_default();
-                names.contains(&name)
-            }
-            // A version 1 certificate has no host names.
-            Names::Host(_) if Version1::of(leaf).is_some() => false,
-            Names::Host(names) => {
-                let parsed = ParsedCertificate::try_from(*leaf)?;
-                names.iter().any(|name| verify_server_name(&parsed, name).is_ok())
-            }
-        };
-        if allowed {
-            return Ok(());
+        let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
+        x509::verify(&leaf, &intermediates, &self.roots, usage, host, now)?;
+        if !self.names.allow(&leaf) {
+            return Err(Refusal::NotAllowed);
         }
-        Err(CertificateError::Other(OtherError(Arc::new(NotAllowed))).into())
+        let revoked =
+            [&leaf].into_iter().chain(intermediates.iter()).find(|sent| self.revoked.contains(sent));
+        revoked.map_or(Ok(()), |certificate| Err(Refusal::Revoked(certificate.serial.clone())))
     }
 }
 
-pub(crate) fn host(name: &str) -> Result<ServerName<'static>, LoadError> {
-    ServerName::try_from(name.to_owned()).map_err(|_| LoadError::Hostname { name: name.to_owned() })
+impl Names {
+    pub(crate) fn new(options: &Options) -> Result<Self, LoadError> {
+        let (cns, hostnames) = (options.allowed_cns.clone(), options.allowed_hostnames.clone());
+        match (cns.is_empty(), hostnames.is_empty()) {
+            (true, true) => Ok(Self::Any),
+            (false, true) => Ok(Self::Common(cns)),
+            (true, false) => Ok(Self::Host(hostnames)),
+            (false, false) => Err(LoadError::ExclusiveNames { cns, hostnames }),
+        }
+    }
+
+    /// # Source
+    /// etcd `client/pkg/transport/listener.go` `baseConfig`.
+    fn allow(&self, leaf: &Certificate) -> bool {
+        match self {
+            Self::Any => true,
+            // As in Go, a missing common name is the same as an empty one.
+            Self::Common(names) => names.contains(&leaf.common_name.clone().unwrap_or_default()),
+            Self::Host(names) => names.iter().any(|name| check_hostname(leaf, name).is_ok()),
+        }
+    }
 }

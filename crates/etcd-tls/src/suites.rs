@@ -7,6 +7,7 @@ use rustls::crypto::aws_lc_rs::{self, cipher_suite};
 use rustls::{CipherSuite, SupportedCipherSuite, SupportedProtocolVersion, version};
 
 use crate::error::LoadError;
+use crate::groups;
 use crate::options::{Options, Version};
 
 /// The allowed cipher suites for TLS 1.2. The default is all supported ones. The suites of TLS 1.3 are always
@@ -113,6 +114,7 @@ pub(crate) fn provider(
 ) -> Result<(Arc<CryptoProvider>, Vec<&'static SupportedProtocolVersion>), LoadError> {
     let suites = &options.cipher_suites;
     let mut provider = aws_lc_rs::default_provider();
+    provider.kx_groups = groups::all();
     provider.cipher_suites.sort_by_key(|suite| rank(suite.suite()));
     if !suites.names.is_empty() {
         provider.cipher_suites.retain(|suite| suite.tls13().is_some());

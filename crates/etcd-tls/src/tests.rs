@@ -3,8 +3,8 @@
 mod accept;
 mod alerts;
 mod auto;
+mod chains;
 mod material;
 mod reload;
 mod rules;
 mod suites;
-mod version1;

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
-use rustls::client::{Resumption, danger::ServerCertVerifier};
+use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
 use rustls::server::NoServerSessionStorage;
@@ -16,14 +16,15 @@ use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{ClientConfig, ServerConfig, SupportedProtocolVersion};
 
 use crate::error::LoadError;
-use crate::facts::Facts;
 use crate::options::{Options, Pair};
 use crate::pem;
+use crate::refusal::no_name;
 use crate::revoked::Revoked;
-use crate::roots::Roots;
-use crate::rules::{self, Rules};
+use crate::roots;
+use crate::rules::{Names, Rules};
 use crate::suites;
-use crate::verify::{ClientVerifier, NoVerifier, ServerVerifier};
+use crate::verify::{ClientVerifier, ServerVerifier};
+use crate::x509::{self, Pool};
 
 /// The use of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -79,8 +80,6 @@ struct Loaded {
     client: OnceLock<Arc<ClientConfig>>,
     certificates: Vec<Certificate>,
     stamps: Vec<Stamp>,
-    /// The next time when a trusted certificate becomes valid or expires.
-    changes: Option<SystemTime>,
 }
 
 /// Device, inode, size, modification time and change time of a file, to detect changes. `None` if the file
@@ -118,9 +117,14 @@ impl Tls {
     /// Returns the name that the certificate of a server at `host` must have.
     ///
     /// # Errors
-    /// If `host` is neither a host name nor an IP address.
+    /// If servers are verified, and `host` is neither a host name nor an IP address.
     pub fn server_name(&self, host: &str) -> Result<ServerName<'static>, LoadError> {
-        rules::host(self.options.server_name.as_deref().unwrap_or(host))
+        let name = self.options.server_name.as_deref().unwrap_or(host);
+        match ServerName::try_from(name.to_owned()) {
+            Ok(name) => Ok(name),
+            Err(_) if self.options.skip_verify => Ok(no_name()),
+            Err(_) => Err(LoadError::Hostname { name: name.to_owned() }),
+        }
     }
 
     /// Returns the options of this configuration.
@@ -143,8 +147,7 @@ impl Tls {
         let now = SystemTime::now();
         let loaded = self.loaded.load();
         let stamps = stamps(&self.options);
-        let due = loaded.changes.is_some_and(|at| at <= now);
-        if stamps == loaded.stamps && !due {
+        if stamps == loaded.stamps {
             *self.refused.lock() = None;
             return Change::None;
         }
@@ -172,7 +175,7 @@ impl Tls {
 pub fn client_config(options: &Options) -> Result<ClientConfig, LoadError> {
     let (provider, versions) = suites::provider(options)?;
     let roots = trusted(options, SystemTime::now())?;
-    let revoked = revoked(options, roots.as_ref(), SystemTime::now())?;
+    let revoked = revoked(options, SystemTime::now())?;
     let key = options.outgoing().map(|pair| pem::certified_key(pair, &provider)).transpose()?;
     client(options, &provider, &versions, roots, &revoked, key)
 }
@@ -182,18 +185,21 @@ fn load(options: &Options, now: SystemTime) -> Result<Loaded, LoadError> {
     let stamps = stamps(options);
     let (provider, versions) = suites::provider(options)?;
     let roots = trusted(options, now)?;
-    let revoked = revoked(options, roots.as_ref(), now)?;
+    let revoked = revoked(options, now)?;
     let mut certificates = Vec::new();
     if let (Some(path), Some(roots)) = (&options.trusted_ca, &roots) {
-        certificates.extend(earliest_end(Role::Authority, path, roots.ends.iter().copied()));
+        certificates.extend(earliest_end(
+            Role::Authority,
+            path,
+            roots.iter().map(x509::Certificate::not_after),
+        ));
     }
-    let changes = roots.as_ref().and_then(|roots| roots.changes);
 
     let mut server = None;
     if let Some(pair) = &options.server {
         let key = pem::certified_key(pair, &provider)?;
         certificates.extend(describe(Role::Server, pair, &key, now));
-        server = Some(Arc::new(self::server(options, &provider, &versions, roots.as_ref(), &revoked, key)?));
+        server = Some(Arc::new(self::server(options, &provider, &versions, roots.clone(), &revoked, key)?));
     }
     let client = OnceLock::new();
     let key = options.outgoing().map(|pair| pem::certified_key(pair, &provider)).transpose()?;
@@ -201,29 +207,34 @@ fn load(options: &Options, now: SystemTime) -> Result<Loaded, LoadError> {
         certificates.extend(describe(Role::Client, pair, key, now));
     }
     // Names and versions are checked now, even if the system's certificates are read later.
-    Rules::new(options, Arc::clone(&revoked))?;
+    Names::new(options)?;
     if roots.is_some() || options.skip_verify {
         let made = self::client(options, &provider, &versions, roots, &revoked, key)?;
         let _new = client.set(Arc::new(made));
     }
-    Ok(Loaded { server, client, certificates, stamps, changes })
+    Ok(Loaded { server, client, certificates, stamps })
 }
 
-fn trusted(options: &Options, now: SystemTime) -> Result<Option<Roots>, LoadError> {
-    options.trusted_ca.as_deref().map(|path| Roots::of_file(path, now)).transpose()
+fn trusted(options: &Options, now: SystemTime) -> Result<Option<Arc<Pool>>, LoadError> {
+    options.trusted_ca.as_deref().map(|path| roots::of_file(path, now).map(Arc::new)).transpose()
 }
 
-fn revoked(options: &Options, roots: Option<&Roots>, now: SystemTime) -> Result<Arc<Revoked>, LoadError> {
-    let subjects = roots.map_or(&[][..], |roots| &roots.subjects);
-    let revoked = options.crl.as_deref().map(|path| Revoked::load(path, subjects, now)).transpose()?;
+fn revoked(options: &Options, now: SystemTime) -> Result<Arc<Revoked>, LoadError> {
+    let revoked = options.crl.as_deref().map(|path| Revoked::load(path, now)).transpose()?;
     Ok(Arc::new(revoked.unwrap_or_default()))
+}
+
+/// Returns the rules for the other side. Without `roots`, the system's certificates are trusted.
+fn rules(options: &Options, roots: Option<Arc<Pool>>, revoked: &Arc<Revoked>) -> Result<Rules, LoadError> {
+    let roots = roots.map_or_else(|| roots::of_system().map(Arc::new), Ok)?;
+    Ok(Rules { roots, revoked: Arc::clone(revoked), names: Names::new(options)? })
 }
 
 fn server(
     options: &Options,
     provider: &Arc<CryptoProvider>,
     versions: &[&'static SupportedProtocolVersion],
-    roots: Option<&Roots>,
+    roots: Option<Arc<Pool>>,
     revoked: &Arc<Revoked>,
     key: CertifiedKey,
 ) -> Result<ServerConfig, LoadError> {
@@ -231,16 +242,8 @@ fn server(
         .with_protocol_versions(versions)
         .map_err(LoadError::Rustls)?;
     let builder = if options.requires_client_certificate() {
-        let system;
-        let roots = match roots {
-            Some(roots) => roots,
-            None => {
-                system = Roots::of_system()?;
-                &system
-            }
-        };
-        let rules = Rules::new(options, Arc::clone(revoked))?;
-        builder.with_client_cert_verifier(Arc::new(ClientVerifier::new(roots, rules, provider)?))
+        let rules = rules(options, roots, revoked)?;
+        builder.with_client_cert_verifier(Arc::new(ClientVerifier::new(rules, provider)))
     } else {
         builder.with_no_client_auth()
     };
@@ -255,25 +258,23 @@ fn client(
     options: &Options,
     provider: &Arc<CryptoProvider>,
     versions: &[&'static SupportedProtocolVersion],
-    roots: Option<Roots>,
+    roots: Option<Arc<Pool>>,
     revoked: &Arc<Revoked>,
     key: Option<CertifiedKey>,
 ) -> Result<ClientConfig, LoadError> {
-    let verifier: Arc<dyn ServerCertVerifier> = if options.skip_verify {
+    let rules = if options.skip_verify {
         if !options.allowed_cns.is_empty() || !options.allowed_hostnames.is_empty() {
             return Err(LoadError::NamesUnverified);
         }
-        Arc::new(NoVerifier::new(provider))
+        None
     } else {
-        let roots = roots.map_or_else(Roots::of_system, Ok)?;
-        let rules = Rules::new(options, Arc::clone(revoked))?;
-        Arc::new(ServerVerifier::new(&roots, rules, provider)?)
+        Some(rules(options, roots, revoked)?)
     };
     let builder = ClientConfig::builder_with_provider(Arc::clone(provider))
         .with_protocol_versions(versions)
         .map_err(LoadError::Rustls)?
         .dangerous()
-        .with_custom_certificate_verifier(verifier);
+        .with_custom_certificate_verifier(Arc::new(ServerVerifier::new(rules, provider)));
     let mut config = match key {
         Some(key) => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(key))),
         None => builder.with_no_client_auth(),
@@ -288,20 +289,20 @@ fn earliest_end(role: Role, path: &Path, ends: impl Iterator<Item = SystemTime>)
 }
 
 fn describe(role: Role, pair: &Pair, key: &CertifiedKey, now: SystemTime) -> Option<Certificate> {
-    let leaf = key.cert.first().and_then(|leaf| Facts::of(leaf))?;
-    if now > leaf.not_after {
+    let leaf = key.cert.first().and_then(|leaf| x509::Certificate::parse(leaf).ok())?;
+    if now > leaf.not_after() {
         tracing::warn!(path = %pair.cert.display(), "the certificate has expired and will be rejected; replace it");
-    } else if now < leaf.not_before {
+    } else if now < leaf.not_before() {
         tracing::warn!(path = %pair.cert.display(), "the certificate is not valid yet and will be rejected; check the clock");
     }
-    if role == Role::Server && leaf.dns_names.is_empty() && leaf.addresses.is_empty() {
+    if role == Role::Server && !leaf.extensions.alt_names.has_hosts() {
         tracing::warn!(
             path = %pair.cert.display(),
             "the certificate has no host names, so clients that verify it will reject it; create it again \
              with a subjectAltName, for example with 'openssl x509 -req -extfile'"
         );
     }
-    let ends = key.cert.iter().filter_map(|certificate| Facts::of(certificate)).map(|facts| facts.not_after);
+    let ends = key.cert.iter().filter_map(|certificate| x509::not_after(certificate));
     earliest_end(role, &pair.cert, ends)
 }
 

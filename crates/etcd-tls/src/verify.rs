@@ -1,100 +1,28 @@
-//! The certificate verifiers for rustls. They check the certificate chain first, then allowed names and
-//! revocation.
-
-use std::collections::HashSet;
-use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+//! The certificate verifiers for rustls.
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{WebPkiServerVerifier, verify_server_name};
-use rustls::crypto::{
-    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
-};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme,
-};
+use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
-use crate::error::LoadError;
-use crate::facts::{Facts, Usage};
-use crate::roots::Roots;
-use crate::rules::{Rules, to_bad_certificate};
-use crate::version1::{Refusal, Version1};
-
-/// The certificates in the trusted file, DER. A server or client may use one of them directly, even if it is
-/// not marked as an authority. This allows a single self-signed certificate, which Go accepts and webpki does
-/// not.
-#[derive(Debug)]
-struct Exact(HashSet<Vec<u8>>);
-
-impl Exact {
-    /// Returns `None` if the certificate is not in the trusted file.
-    fn check(
-        &self,
-        leaf: &CertificateDer<'_>,
-        now: UnixTime,
-        usage: Usage,
-    ) -> Option<Result<(), CertificateError>> {
-        if !self.0.contains(leaf.as_ref()) {
-            return None;
-        }
-        Some(check_facts(leaf, now, usage))
-    }
-}
-
-/// Checks the validity and the usage of a certificate that webpki does not check.
-fn check_facts(leaf: &CertificateDer<'_>, now: UnixTime, usage: Usage) -> Result<(), CertificateError> {
-    let now = UNIX_EPOCH + Duration::from_secs(now.as_secs());
-    Facts::of(leaf).ok_or(CertificateError::BadEncoding)?.check(now, usage)
-}
-
-fn chain<'a>(leaf: &'a CertificateDer<'a>, more: &'a [CertificateDer<'a>]) -> Vec<&'a CertificateDer<'a>> {
-    std::iter::once(leaf).chain(more).collect()
-}
+use crate::refusal::{Refusal, parse};
+use crate::rules::Rules;
+use crate::x509::{SCHEMES, SignatureError, Usage};
 
 /// Verifies the certificates of clients.
 #[derive(Debug)]
 pub(crate) struct ClientVerifier {
-    /// `None` if no trusted certificate can sign others.
-    inner: Option<Arc<dyn ClientCertVerifier>>,
-    hints: Vec<DistinguishedName>,
-    roots: Arc<RootCertStore>,
-    exact: Exact,
     rules: Rules,
+    /// The subjects of the trusted certificates. Clients choose their certificate by them.
+    hints: Vec<DistinguishedName>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl ClientVerifier {
-    pub(crate) fn new(
-        roots: &Roots,
-        rules: Rules,
-        provider: &Arc<CryptoProvider>,
-    ) -> Result<Self, LoadError> {
-        let build = || {
-            WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots.store), Arc::clone(provider))
-                .build()
-        };
-        let inner = if roots.store.is_empty() {
-            None
-        } else {
-            Some(build().map_err(|error| LoadError::Rustls(Error::General(error.to_string())))?)
-        };
-        let algorithms = provider.signature_verification_algorithms;
-        let (hints, exact) = (roots.hints.clone(), Exact(roots.exact.clone()));
-        Ok(Self { inner, hints, roots: Arc::clone(&roots.store), exact, rules, algorithms })
-    }
-
-    fn check_version1(
-        &self,
-        certificate: &Version1<'_>,
-        der: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        now: UnixTime,
-    ) -> Result<(), Error> {
-        check_facts(der, now, Usage::Client)?;
-        certificate.check_issuer(&self.roots, &self.algorithms, !intermediates.is_empty())
+    pub(crate) fn new(rules: Rules, provider: &CryptoProvider) -> Self {
+        let hints = rules.roots.subjects().cloned().map(DistinguishedName::from).collect();
+        Self { rules, hints, algorithms: provider.signature_verification_algorithms }
     }
 }
 
@@ -109,17 +37,7 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        match (self.exact.check(end_entity, now, Usage::Client), &self.inner) {
-            (Some(outcome), _) => outcome?,
-            (None, Some(inner)) => match Version1::of(end_entity) {
-                Some(certificate) => self.check_version1(&certificate, end_entity, intermediates, now)?,
-                None => {
-                    inner.verify_client_cert(end_entity, intermediates, now)?;
-                }
-            },
-            (None, None) => return Err(CertificateError::UnknownIssuer.into()),
-        }
-        self.rules.check(&chain(end_entity, intermediates)).map_err(to_bad_certificate)?;
+        self.rules.check(end_entity, intermediates, Usage::Client, None, now).map_err(Refusal::of_client)?;
         Ok(ClientCertVerified::assertion())
     }
 
@@ -129,12 +47,7 @@ impl ClientCertVerifier for ClientVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        match Version1::of(cert) {
-            Some(certificate) => certificate
-                .verify_tls12_signature(message, dss, &self.algorithms)
-                .map(|()| HandshakeSignatureValid::assertion()),
-            None => verify_tls12_signature(message, cert, dss, &self.algorithms),
-        }
+        tls12_signature(message, cert, dss, Usage::Client).map_err(Refusal::of_client)
     }
 
     fn verify_tls13_signature(
@@ -143,45 +56,26 @@ impl ClientCertVerifier for ClientVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        match Version1::of(cert) {
-            Some(certificate) => certificate
-                .verify_tls13_signature(message, dss, &self.algorithms)
-                .map(|()| HandshakeSignatureValid::assertion()),
-            None => verify_tls13_signature(message, cert, dss, &self.algorithms),
-        }
+        let key = supported_key(cert, Usage::Client).map_err(Refusal::of_client)?;
+        verify_tls13_signature_with_raw_key(message, &key.into(), dss, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        schemes()
     }
 }
 
 /// Verifies the certificates of servers.
 #[derive(Debug)]
 pub(crate) struct ServerVerifier {
-    inner: Option<Arc<WebPkiServerVerifier>>,
-    exact: Exact,
-    rules: Rules,
+    /// `None` accepts all certificates. The server must still have the key of its certificate, as in Go.
+    rules: Option<Rules>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl ServerVerifier {
-    pub(crate) fn new(
-        roots: &Roots,
-        rules: Rules,
-        provider: &Arc<CryptoProvider>,
-    ) -> Result<Self, LoadError> {
-        let build = || {
-            WebPkiServerVerifier::builder_with_provider(Arc::clone(&roots.store), Arc::clone(provider))
-                .build()
-        };
-        let inner = if roots.store.is_empty() {
-            None
-        } else {
-            Some(build().map_err(|error| LoadError::Rustls(Error::General(error.to_string())))?)
-        };
-        let algorithms = provider.signature_verification_algorithms;
-        Ok(Self { inner, exact: Exact(roots.exact.clone()), rules, algorithms })
+    pub(crate) const fn new(rules: Option<Rules>, provider: &CryptoProvider) -> Self {
+        Self { rules, algorithms: provider.signature_verification_algorithms }
     }
 }
 
@@ -191,23 +85,15 @@ impl ServerCertVerifier for ServerVerifier {
         end_entity: &CertificateDer<'_>,
         intermediates: &[CertificateDer<'_>],
         server_name: &ServerName<'_>,
-        ocsp_response: &[u8],
+        _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        if Version1::of(end_entity).is_some() {
-            return Err(Refusal::Server.into());
+        if let Some(rules) = &self.rules {
+            let host = server_name.to_str();
+            rules
+                .check(end_entity, intermediates, Usage::Server, Some(&host), now)
+                .map_err(Refusal::of_server)?;
         }
-        match (self.exact.check(end_entity, now, Usage::Server), &self.inner) {
-            (Some(outcome), _) => {
-                outcome?;
-                verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)?;
-            }
-            (None, Some(inner)) => {
-                inner.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now)?;
-            }
-            (None, None) => return Err(CertificateError::UnknownIssuer.into()),
-        }
-        self.rules.check(&chain(end_entity, intermediates))?;
         Ok(ServerCertVerified::assertion())
     }
 
@@ -217,7 +103,7 @@ impl ServerCertVerifier for ServerVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, cert, dss, &self.algorithms)
+        tls12_signature(message, cert, dss, Usage::Server).map_err(Refusal::of_server)
     }
 
     fn verify_tls13_signature(
@@ -226,60 +112,36 @@ impl ServerCertVerifier for ServerVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, cert, dss, &self.algorithms)
+        let key = supported_key(cert, Usage::Server).map_err(Refusal::of_server)?;
+        verify_tls13_signature_with_raw_key(message, &key.into(), dss, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        schemes()
     }
 }
 
-/// Accepts all servers, for `skip_verify`. Signatures are not checked either: etcd's automatic certificates
-/// have P-521 keys, which ring does not support.
-#[derive(Debug)]
-pub(crate) struct NoVerifier {
-    schemes: Vec<SignatureScheme>,
+fn schemes() -> Vec<SignatureScheme> {
+    SCHEMES.iter().map(|(scheme, _)| *scheme).collect()
 }
 
-impl NoVerifier {
-    pub(crate) fn new(provider: &CryptoProvider) -> Self {
-        let mut schemes = provider.signature_verification_algorithms.supported_schemes();
-        schemes.push(SignatureScheme::ECDSA_NISTP521_SHA512);
-        Self { schemes }
-    }
+/// Returns the `SubjectPublicKeyInfo` of a certificate, if such a key is supported.
+fn supported_key(certificate: &[u8], sender: Usage) -> Result<Vec<u8>, Refusal> {
+    let key = parse(certificate, sender)?.key;
+    key.check_supported().map_err(Refusal::Signature)?;
+    Ok(key.der)
 }
 
-impl ServerCertVerifier for NoVerifier {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, Error> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.schemes.clone()
-    }
+/// Checks the signature of a TLS 1.2 handshake. rustls can only do this for certificates that webpki decodes.
+fn tls12_signature(
+    message: &[u8],
+    certificate: &[u8],
+    signed: &DigitallySignedStruct,
+    sender: Usage,
+) -> Result<HandshakeSignatureValid, Refusal> {
+    let known = SCHEMES.iter().find(|(scheme, _)| *scheme == signed.scheme);
+    let (_, algorithm) = known.ok_or(Refusal::Signature(SignatureError::Algorithm))?;
+    let key = parse(certificate, sender)?.key;
+    key.verify(*algorithm, message, signed.signature()).map_err(Refusal::Signature)?;
+    Ok(HandshakeSignatureValid::assertion())
 }

@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use etcd_http::layer::{Layered, WriteTimeout};
 use etcd_net::{Address, Dialer, Proxy};
-use etcd_tls::tokio_rustls::TlsConnector;
-use etcd_tls::tokio_rustls::client::TlsStream;
-use etcd_tls::{LoadError, Tls};
+use etcd_tls::{ClientStream, LoadError, Tls};
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
@@ -35,7 +33,7 @@ pub(crate) enum DialError {
     NoTls { url: String },
     #[error("{0}")]
     Tls(LoadError),
-    #[error("tls: {}", describe_error(.0))]
+    #[error("{}", describe_error(.0))]
     Handshake(io::Error),
     #[error("dial timed out")]
     Timeout,
@@ -110,20 +108,20 @@ impl Connector {
 pub(crate) type Socket = Layered<Stream, WriteTimeout>;
 
 /// A TCP connection, a Unix socket, or a TLS connection to a proxy.
-type Plain = Either<TcpStream, Either<UnixStream, Box<TlsStream<BufReader<TcpStream>>>>>;
+type Plain = Either<TcpStream, Either<UnixStream, Box<ClientStream<BufReader<TcpStream>>>>>;
 
 /// A plain connection (left) or one with TLS (right).
-type Stream = Either<Plain, Box<TlsStream<BufReader<Plain>>>>;
+type Stream = Either<Plain, Box<ClientStream<BufReader<Plain>>>>;
 
 async fn secure<S: AsyncRead + AsyncWrite + Unpin>(
     tls: &Tls,
     server: &Address,
     stream: S,
-) -> Result<TlsStream<BufReader<S>>, DialError> {
+) -> Result<ClientStream<BufReader<S>>, DialError> {
     let name = tls.server_name(server.server_name()).map_err(DialError::Tls)?;
-    let connector = TlsConnector::from(tls.client_config().map_err(DialError::Tls)?);
+    let config = tls.client_config().map_err(DialError::Tls)?;
     let stream = BufReader::with_capacity(TLS_READ_SIZE, stream);
-    match timeout(HANDSHAKE, connector.connect(name, stream)).await {
+    match timeout(HANDSHAKE, etcd_tls::connect(config, name, stream)).await {
         Ok(Ok(stream)) => Ok(stream),
         Ok(Err(error)) => Err(DialError::Handshake(error)),
         Err(_) => Err(DialError::Timeout),

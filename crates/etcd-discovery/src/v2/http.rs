@@ -227,6 +227,9 @@ fn bad(reason: String) -> Failure {
 
 /// Returns the innermost cause: it has the reason, and no URL.
 fn reason(error: &reqwest::Error) -> String {
+    if let Some(text) = etcd_tls::describe(error) {
+        return crate::error::shorten(&text);
+    }
     let mut cause: &dyn std::error::Error = match error.source() {
         Some(source) => source,
         None => return error.to_string(),

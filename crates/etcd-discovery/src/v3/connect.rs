@@ -9,7 +9,6 @@ use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 use tonic::transport::{Channel, Endpoint, Uri};
 
 use super::address::Address;
@@ -53,7 +52,7 @@ async fn dial(
     let stream = route.connect(limit).await?;
     let Some(tls) = tls else { return Ok(TokioIo::new(Box::new(stream))) };
     let name = ServerName::try_from(host).map_err(io::Error::other)?;
-    let stream = TlsConnector::from(tls).connect(name, stream).await?;
+    let stream = etcd_tls::connect(tls, name, stream).await?;
     Ok(TokioIo::new(Box::new(stream)))
 }
 

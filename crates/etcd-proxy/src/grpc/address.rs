@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use etcd_net::{Endpoint, Route};
 use etcd_tls::Tls;
-use etcd_tls::tokio_rustls::TlsConnector;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 /// The time limit for a connection to a member, after the lookup.
@@ -69,7 +68,7 @@ impl Address {
         let mut config = Arc::unwrap_or_clone(tls.client_config().map_err(io::Error::other)?);
         config.alpn_protocols = vec![protocol.to_vec()];
         let name = tls.server_name(self.endpoint.server_name()).map_err(io::Error::other)?;
-        Ok(Box::new(TlsConnector::from(Arc::new(config)).connect(name, stream).await?))
+        Ok(Box::new(etcd_tls::connect(Arc::new(config), name, stream).await?))
     }
 }
 

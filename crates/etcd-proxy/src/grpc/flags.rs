@@ -6,8 +6,6 @@ use std::time::{Duration, SystemTime};
 use clap::Args;
 use etcd_cli::{Code, Failure, chain, go};
 use etcd_http::Http2Options;
-use etcd_tls::rustls::pki_types::CertificateDer;
-use etcd_tls::rustls::pki_types::pem::PemObject as _;
 use etcd_tls::{
     CipherSuites, LoadError, Options as TlsOptions, Pair, UnavailableSuites, Version, auto, common_name,
 };
@@ -199,7 +197,7 @@ impl Flags {
         let client = pair(&self.cert, &self.key)?;
         if let Some(Pair { cert, .. }) = &client {
             // The members would use this common name as the user name of every client.
-            let first = CertificateDer::pem_file_iter(cert).ok().and_then(|mut found| found.next()?.ok());
+            let first = etcd_tls::certificates(cert).ok().and_then(|found| found.into_iter().next());
             if let Some(name) = first.and_then(|first| common_name(&first)).filter(|name| !name.is_empty()) {
                 let path = cert.display();
                 return Err(error(format!("cert has non empty Common Name ({name}): {path}")));

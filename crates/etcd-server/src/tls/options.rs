@@ -63,8 +63,8 @@ impl TlsSettings {
         if is_first_start && options.trusted_ca.is_none() && !self.discovery_domain.is_empty() {
             options.server_name = Some(self.discovery_domain.clone());
         }
-        // Peers that run Go's etcd offer no protocol.
-        options.server_alpn = vec![b"http/1.1".to_vec()];
+        // Peers that run Go's etcd offer no protocol. Their ports also accept clients that offer only `h2`.
+        options.server_alpn = vec![b"http/1.1".to_vec(), b"h2".to_vec()];
         Ok(options)
     }
 

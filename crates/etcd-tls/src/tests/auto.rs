@@ -7,8 +7,8 @@ use std::time::SystemTime;
 use super::material::{DAY, handshake, tls};
 use crate::Options;
 use crate::auto::{AutoError, ensure};
-use crate::facts::Facts;
 use crate::pem::certificates;
+use crate::x509::{Certificate, check_hostname};
 
 fn hosts(hosts: &[&str]) -> Vec<String> {
     hosts.iter().map(|host| (*host).to_owned()).collect()
@@ -25,10 +25,12 @@ async fn a_certificate_is_created_once_and_can_be_used() {
     assert_eq!((mode(&directory), mode(&pair.key), mode(&pair.cert)), (0o700, 0o600, 0o644));
     assert_eq!(mode(&scratch.path().join("fixtures")), 0o700);
 
-    let facts = Facts::of(&certificates(&pair.cert).unwrap()[0]).unwrap();
-    assert_eq!(facts.not_after.duration_since(facts.not_before).unwrap(), 2 * 365 * DAY);
-    assert_eq!((facts.addresses.len(), &*facts.dns_names), (2, &hosts(&["localhost"])[..]));
-    assert_eq!(facts.common_name, None);
+    let leaf = Certificate::parse(&certificates(&pair.cert).unwrap()[0]).unwrap();
+    assert_eq!(leaf.not_after().duration_since(leaf.not_before()).unwrap(), 2 * 365 * DAY);
+    let other = check_hostname(&leaf, "10.0.0.1").unwrap_err().to_string();
+    assert_eq!(other, "x509: certificate is valid for 127.0.0.1, ::1, not 10.0.0.1");
+    assert_eq!(leaf.extensions.alt_names.dns, ["localhost"]);
+    assert_eq!(leaf.common_name, None);
 
     let before = fs::read(&pair.cert).unwrap();
     assert_eq!(ensure(&directory, &names, 1, now + 100 * DAY).unwrap(), pair);

@@ -5,18 +5,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, DistinguishedName, DnType,
     ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, RevokedCertParams,
-    SerialNumber, SigningKey as _,
+    SerialNumber,
 };
 use time::OffsetDateTime;
-use tokio_rustls::TlsConnector;
-use x509_parser::asn1_rs::{Any, FromDer as _};
 
-use crate::{Acceptor, Options, Pair, Tls};
+use crate::{Acceptor, Options, Pair, Tls, connect};
 
 pub(super) const REMOTE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 1);
 pub(super) const DAY: Duration = Duration::from_secs(86_400);
@@ -118,30 +114,6 @@ impl Authority {
         (params.signed_by(&key, &self.issuer).unwrap().pem(), key.serialize_pem())
     }
 
-    /// Signs a certificate of version 1, without extensions, as `openssl x509 -req` does.
-    pub(super) fn sign_version1(&self, leaf: &Leaf<'_>) -> (String, String) {
-        const VERSION: u8 = 0xa0;
-        const EXTENSIONS: u8 = 0xa3;
-        let (cert, key) = self.sign(leaf);
-        let der = rustls_pemfile::certs(&mut cert.as_bytes()).next().unwrap().unwrap();
-        let parts = elements(elements(&der)[0].1);
-        let fields = elements(parts[0].1).into_iter().filter(|(tag, _)| ![VERSION, EXTENSIONS].contains(tag));
-        let signed = element(
-            SEQUENCE,
-            &fields.map(|(tag, content)| element(tag, content)).collect::<Vec<_>>().concat(),
-        );
-        let signature = [&[0][..], &self.issuer.key().sign(&signed).unwrap()].concat();
-        let algorithm = element(SEQUENCE, parts[1].1);
-        let cert = element(SEQUENCE, &[signed, algorithm, element(BIT_STRING, &signature)].concat());
-        let text = STANDARD.encode(cert);
-        (format!("-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n"), key)
-    }
-
-    pub(super) fn pair_version1(&self, name: &str, leaf: &Leaf<'_>) -> Pair {
-        let (cert, key) = self.sign_version1(leaf);
-        write_pair(self.directory.path(), name, &cert, &key)
-    }
-
     pub(super) fn pair(&self, name: &str, leaf: &Leaf<'_>) -> Pair {
         let (cert, key) = self.sign(leaf);
         write_pair(self.directory.path(), name, &cert, &key)
@@ -169,30 +141,6 @@ impl Authority {
     }
 }
 
-const SEQUENCE: u8 = 0x30;
-const BIT_STRING: u8 = 0x03;
-
-/// Returns tag and content of each DER element.
-fn elements(mut der: &[u8]) -> Vec<(u8, &[u8])> {
-    let mut found = Vec::new();
-    while !der.is_empty() {
-        let (rest, any) = Any::from_der(der).unwrap();
-        found.push((der[0], any.data));
-        der = rest;
-    }
-    found
-}
-
-fn element(tag: u8, content: &[u8]) -> Vec<u8> {
-    let length = u16::try_from(content.len()).unwrap().to_be_bytes();
-    let head = match length {
-        [0, short @ 0..0x80] => vec![tag, short],
-        [0, long] => vec![tag, 0x81, long],
-        [high, low] => vec![tag, 0x82, high, low],
-    };
-    [&head, content].concat()
-}
-
 pub(super) fn write_pair(directory: &Path, name: &str, cert: &str, key: &str) -> Pair {
     let pair =
         Pair { cert: directory.join(format!("{name}.pem")), key: directory.join(format!("{name}-key.pem")) };
@@ -211,8 +159,8 @@ pub(super) async fn handshake(
     let (near, far) = tokio::io::duplex(1 << 14);
     let acceptor = Acceptor::new("client", Arc::clone(server), 16);
     let name = client.server_name(host).unwrap();
-    let connector = TlsConnector::from(client.client_config().unwrap());
-    let (accepted, connected) = tokio::join!(acceptor.accept(near, REMOTE), connector.connect(name, far));
+    let config = client.client_config().unwrap();
+    let (accepted, connected) = tokio::join!(acceptor.accept(near, REMOTE), connect(config, name, far));
     (
         accepted.map(drop).map_err(|error| error.to_string()),
         connected.map(drop).map_err(|error| error.to_string()),

@@ -50,7 +50,7 @@ async fn changed_authorities_and_revocation_lists_are_loaded() {
     assert_eq!(handshake(&server, &client, "127.0.0.1").await.0, Ok(()));
     authority.crl("crl.pem", &[5]);
     assert!(matches!(server.check_files(), Change::Reloaded));
-    assert!(handshake(&server, &client, "127.0.0.1").await.0.unwrap_err().contains("Revoked"));
+    assert!(handshake(&server, &client, "127.0.0.1").await.0.unwrap_err().contains("serial 05 revoked"));
     authority.crl("crl.pem", &[]);
     assert!(matches!(server.check_files(), Change::Reloaded));
     assert_eq!(handshake(&server, &client, "127.0.0.1").await.0, Ok(()));
@@ -58,7 +58,7 @@ async fn changed_authorities_and_revocation_lists_are_loaded() {
     let other = Authority::new("other");
     std::fs::write(authority.ca(), other.pem()).unwrap();
     assert!(matches!(server.check_files(), Change::Reloaded));
-    assert!(handshake(&server, &client, "127.0.0.1").await.0.unwrap_err().contains("UnknownIssuer"));
+    assert!(handshake(&server, &client, "127.0.0.1").await.0.unwrap_err().contains("unknown authority"));
 }
 
 #[test]
@@ -95,4 +95,8 @@ fn errors_name_the_problem_of_a_file() {
     assert!(with(&good, &authority.sign(&Leaf::default()).1).contains("does not match"));
     let crl = Options { crl: Some(pair.cert), ..Options::default() };
     assert!(load(crl).contains("not a certificate revocation list"));
+    let path = authority.crl("crl.pem", &[1]);
+    let list = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(&path, format!("{list}{}", &list[..100])).unwrap();
+    assert!(load(Options { crl: Some(path), ..Options::default() }).contains("a revocation list is damaged"));
 }

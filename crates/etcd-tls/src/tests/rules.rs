@@ -45,14 +45,14 @@ async fn clients_need_a_valid_certificate_of_a_trusted_authority() {
     let expired = Leaf { from: now - 2 * DAY, to: now - DAY, ..Leaf::default() };
     refused(admit(&clients, &expired, |_| {}).await, "expired");
     let early = Leaf { from: now + DAY, to: now + 2 * DAY, ..Leaf::default() };
-    refused(admit(&clients, &early, |_| {}).await, "not valid yet");
+    refused(admit(&clients, &early, |_| {}).await, "is before");
     let server_only = Leaf { usages: &[ExtendedKeyUsagePurpose::ServerAuth], ..Leaf::default() };
-    refused(admit(&clients, &server_only, |_| {}).await, "extended key usage");
+    refused(admit(&clients, &server_only, |_| {}).await, "incompatible key usage");
     let any = Leaf { usages: &[], ..Leaf::default() };
     admit(&clients, &any, |_| {}).await.unwrap();
     let others = Authority::new("others");
     let outcome = admit(&clients, &Leaf::default(), |server| server.trusted_ca = Some(others.ca())).await;
-    refused(outcome, "UnknownIssuer");
+    refused(outcome, "signed by unknown authority");
 }
 
 #[tokio::test]
@@ -65,7 +65,7 @@ async fn a_client_without_certificate_is_refused() {
     });
     let client = tls(Options { trusted_ca: Some(authority.ca()), ..Options::default() });
     let (accepted, _) = handshake(&server, &client, "127.0.0.1").await;
-    refused(accepted, "no certificates");
+    refused(accepted, "tls: client didn't provide a certificate");
 }
 
 #[tokio::test]
@@ -86,7 +86,7 @@ async fn intermediates_come_with_the_certificate() {
 #[tokio::test]
 async fn certificates_of_an_expired_authority_are_rejected() {
     let clients = Authority::valid_until("old", SystemTime::now() - DAY);
-    refused(admit(&clients, &Leaf::default(), |_| {}).await, "UnknownIssuer");
+    refused(admit(&clients, &Leaf::default(), |_| {}).await, "has expired");
 }
 
 #[tokio::test]
@@ -115,20 +115,12 @@ async fn revoked_certificates_are_rejected() {
     admit(&clients, &with(8), list).await.unwrap();
     for serial in [7, 300] {
         let list = |server: &mut Options| server.crl = Some(crl.clone());
-        refused(admit(&clients, &with(serial), list).await, "Revoked");
+        refused(admit(&clients, &with(serial), list).await, "revoked");
     }
-    // The list of a trusted authority applies to its own certificates. The list of any other issuer applies
-    // to all certificates, as in etcd.
+    // As in etcd, the issuer of a list does not matter.
     let others = Authority::new("others");
     let theirs = others.crl("crl.pem", &[7]);
-    let both = clients.directory.path().join("both.pem");
-    std::fs::write(&both, format!("{}{}", clients.pem(), others.pem())).unwrap();
-    let trust_both = |server: &mut Options| {
-        server.trusted_ca = Some(both);
-        server.crl = Some(theirs.clone());
-    };
-    admit(&clients, &with(7), trust_both).await.unwrap();
-    refused(admit(&clients, &with(7), |server| server.crl = Some(theirs.clone())).await, "Revoked");
+    refused(admit(&clients, &with(7), |server| server.crl = Some(theirs.clone())).await, "revoked");
 }
 
 #[tokio::test]
@@ -143,7 +135,7 @@ async fn servers_are_verified_by_authority_and_name() {
         assert_eq!(handshake(&server, &tls(trusting.clone()), host).await, (Ok(()), Ok(())));
     }
     for host in ["127.0.0.2", "other.test", "infra0"] {
-        refused(handshake(&server, &tls(trusting.clone()), host).await.1, "not valid for");
+        refused(handshake(&server, &tls(trusting.clone()), host).await.1, "x509: certificate is valid for");
     }
     let named = Options { server_name: Some("member.test".to_owned()), ..trusting.clone() };
     assert_eq!(handshake(&server, &tls(named), "10.9.9.9").await, (Ok(()), Ok(())));
@@ -151,7 +143,7 @@ async fn servers_are_verified_by_authority_and_name() {
     refused(handshake(&server, &tls(other_name), "127.0.0.1").await.1, "authentication failed");
     let strangers = Authority::new("strangers");
     let stranger = Options { trusted_ca: Some(strangers.ca()), ..Options::default() };
-    refused(handshake(&server, &tls(stranger), "127.0.0.1").await.1, "UnknownIssuer");
+    refused(handshake(&server, &tls(stranger), "127.0.0.1").await.1, "signed by unknown authority");
     let unverified = Options { skip_verify: true, ..Options::default() };
     assert_eq!(handshake(&server, &tls(unverified), "10.9.9.9").await, (Ok(()), Ok(())));
 }
@@ -185,11 +177,14 @@ async fn a_trusted_certificate_without_ca_flag_cannot_sign_others() {
     let (cert, key) = authority.sign(&Leaf { common_name: "ann", ..Leaf::default() });
     let ann = Authority::of_leaf("ann", &cert, &key);
     let root = Leaf { common_name: "root", ..Leaf::default() };
-    refused(admit(&ann, &root, |_| {}).await, "UnknownIssuer");
+    refused(admit(&ann, &root, |_| {}).await, "signed by unknown authority");
     // The same holds if the file also contains a real authority.
     let both = ann.directory.path().join("both.pem");
     std::fs::write(&both, format!("{cert}{}", Authority::new("others").pem())).unwrap();
-    refused(admit(&ann, &root, |server| server.trusted_ca = Some(both.clone())).await, "UnknownIssuer");
+    refused(
+        admit(&ann, &root, |server| server.trusted_ca = Some(both.clone())).await,
+        "signed by unknown authority",
+    );
 
     let pair = super::material::write_pair(ann.directory.path(), "ann", &cert, &key);
     for trusted in [ann.ca(), both] {
@@ -213,8 +208,9 @@ fn allowed_names_are_validated() {
     );
     let unverified = Options { allowed_cns: vec!["a".to_owned()], skip_verify: true, ..Options::default() };
     assert!(matches!(Tls::load(unverified), Err(LoadError::NamesUnverified)));
-    let invalid_name = Options { allowed_hostnames: vec!["a b".to_owned()], ..Options::default() };
-    assert!(matches!(Tls::load(invalid_name), Err(LoadError::Hostname { .. })));
+    let zone = "fe80::1%eth0";
+    assert!(matches!(tls(Options::default()).server_name(zone), Err(LoadError::Hostname { .. })));
+    assert!(tls(Options { skip_verify: true, ..Options::default() }).server_name(zone).is_ok());
 }
 
 #[test]

@@ -64,3 +64,21 @@ async fn only_allowed_versions_and_suites_are_used() {
     let none = Options { max_version: Some(Version::V1_2), ..only_1_3 };
     assert!(matches!(Tls::load(none), Err(LoadError::NoCipherSuite { .. })));
 }
+
+/// The list is that of Go 1.26 (`defaultCurvePreferences`).
+#[tokio::test]
+async fn each_key_exchange_of_go_works_in_both_roles() {
+    let authority = Authority::new("all");
+    let pair = Some(authority.pair("server", &Leaf::default()));
+    let both = tls(Options { server: pair, trusted_ca: Some(authority.ca()), ..Options::default() });
+    let groups = both.client_config().unwrap().crypto_provider().kx_groups.clone();
+    let numbers: Vec<u16> = groups.iter().map(|group| group.name().into()).collect();
+    assert_eq!(numbers, [4588, 4587, 4589, 29, 23, 24, 25]);
+    for group in groups {
+        let client = group.start().unwrap();
+        assert!(group.start_and_complete(&client.pub_key()[1..]).is_err(), "{group:?}: a short share");
+        let server = group.start_and_complete(client.pub_key()).unwrap();
+        let secret = client.complete(&server.pub_key).unwrap();
+        assert_eq!(secret.secret_bytes(), server.secret.secret_bytes(), "{group:?}");
+    }
+}

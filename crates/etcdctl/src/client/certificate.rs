@@ -16,7 +16,6 @@ impl Client {
         let settings = Settings { tls, ..Settings::clone(&self.settings) };
         let opened = async { settings.dial_tls(endpoint, &endpoint.route().await?, b"h2").await };
         let stream = timeout(settings.dial_timeout, opened).await.ok()?.ok()?;
-        let (_, session) = stream.get_ref();
-        session.peer_certificates()?.first().map(|certificate| certificate.to_vec())
+        stream.certificate().map(<[u8]>::to_vec)
     }
 }

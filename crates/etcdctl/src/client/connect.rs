@@ -8,8 +8,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use etcd_net::Route;
-use etcd_tls::tokio_rustls::TlsConnector;
-use etcd_tls::tokio_rustls::client::TlsStream;
+use etcd_tls::ClientStream;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use hyper_util::rt::TokioIo;
@@ -114,7 +113,7 @@ impl Settings {
         let opened = async {
             let channel =
                 transport.connect_with_connector(connector).await.map_err(|error| reason(&error))?;
-            answer.await.map_err(|_| "connection closed before server preface received".to_owned())?;
+            answer.await.map_err(|_| "connection closed before server preface received".to_owned())??;
             Ok(channel)
         };
         timeout(self.dial_timeout, opened).await.unwrap_or_else(|_| Err("i/o timeout".to_owned()))
@@ -142,19 +141,38 @@ impl Settings {
         endpoint: &Endpoint,
         route: &Route,
         protocol: &[u8],
-    ) -> io::Result<TlsStream<etcd_net::Stream>> {
+    ) -> io::Result<ClientStream<etcd_net::Stream>> {
         let files = self.tls.files.as_ref().ok_or_else(|| io::Error::other("TLS is not configured"))?;
         let mut config = Arc::unwrap_or_clone(files.client_config().map_err(io::Error::other)?);
         config.alpn_protocols = vec![protocol.to_vec()];
         let name = files.server_name(endpoint.server_name()).map_err(io::Error::other)?;
-        TlsConnector::from(Arc::new(config)).connect(name, route.connect(self.dial_timeout).await?).await
+        etcd_tls::connect(Arc::new(config), name, route.connect(self.dial_timeout).await?).await
     }
 }
 
-/// A connection that reports its first received data.
+/// A connection that reports its first received data, or the error before it. With TLS 1.3, this error is the
+/// reason why the server has refused the certificate.
 struct FirstByteReporter {
     stream: Box<dyn Stream>,
-    first_byte: Option<oneshot::Sender<()>>,
+    first_byte: Option<oneshot::Sender<Result<(), String>>>,
+}
+
+impl FirstByteReporter {
+    fn report(&mut self, outcome: Result<(), String>) {
+        if let Some(first_byte) = self.first_byte.take() {
+            // The receiver may be dropped, if the attempt has timed out.
+            let _received = first_byte.send(outcome);
+        }
+    }
+
+    fn report_error<T>(&mut self, outcome: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+        if let Poll::Ready(Err(error)) = &outcome
+            && error.kind() != io::ErrorKind::UnexpectedEof
+        {
+            self.report(Err(reason(error)));
+        }
+        outcome
+    }
 }
 
 impl AsyncRead for FirstByteReporter {
@@ -165,23 +183,22 @@ impl AsyncRead for FirstByteReporter {
     ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         let outcome = Pin::new(&mut self.stream).poll_read(cx, buffer);
-        if buffer.filled().len() > before
-            && let Some(first_byte) = self.first_byte.take()
-        {
-            // The receiver may be dropped, if the attempt has timed out.
-            let _received = first_byte.send(());
+        if buffer.filled().len() > before {
+            self.report(Ok(()));
         }
-        outcome
+        self.report_error(outcome)
     }
 }
 
 impl AsyncWrite for FirstByteReporter {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, bytes)
+        let outcome = Pin::new(&mut self.stream).poll_write(cx, bytes);
+        self.report_error(outcome)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
+        let outcome = Pin::new(&mut self.stream).poll_flush(cx);
+        self.report_error(outcome)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

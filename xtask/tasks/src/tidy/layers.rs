@@ -18,7 +18,7 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (0, "etcd-failpoints", &[]),
     (1, "etcd-config", &["etcd-membership"]),
     (1, "etcd-http", &["etcd-tls", "etcd-net"]),
-    (1, "etcd-discovery", &["etcd-proto", "etcd-membership", "etcd-net"]),
+    (1, "etcd-discovery", &["etcd-proto", "etcd-membership", "etcd-tls", "etcd-net"]),
     (1, "etcd-dns", &["etcd-membership", "etcd-net"]),
     (1, "etcd-storage", &["etcd-metrics"]),
     (1, "etcd-wal", &["etcd-proto"]),

@@ -70,9 +70,10 @@ fn an_https_url_with_certificates_on_both_sides() {
     // service may close the connection before the member has read the reason.)
     let discovery = sized("one", "1");
     let shows = service.flags(&service.files.user);
-    for (flags, reason) in
-        [(&shows[1..], "invalid peer certificate"), (&shows[..1], "failed to get from discovery server")]
-    {
+    for (flags, reason) in [
+        (&shows[1..], "x509: certificate signed by unknown authority"),
+        (&shows[..1], "failed to get from discovery server"),
+    ] {
         let mut server = additional.start(0, &[&[discovery.as_str()][..], &words(flags)].concat());
         server.wait_for_output("cluster status check: error connecting to https://127.0.0.1:");
         server.wait_for_output("retrying in 2s");

@@ -96,7 +96,7 @@ fn members_are_verified_by_the_name_of_their_domain() {
     let hosts_only = domain.issue("hosts-only", &["localhost", "127.0.0.1"]);
     let mut strangers = domain.start_all(&hosts_only, &[]);
     for server in &mut strangers {
-        server.wait_for_output("not valid for name \\\"example.com\\\"");
+        server.wait_for_output("x509: certificate is valid for localhost, not example.com");
         assert!(!server.output().contains("ready to serve client requests"), "{}", server.output());
     }
     drop(strangers);

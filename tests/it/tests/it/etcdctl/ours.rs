@@ -74,7 +74,10 @@ fn our_etcdctl_speaks_tls() {
     assert_eq!(run(&format!("--cacert={ca}"), &own).stdout, "OK\n");
     assert_eq!(run("--insecure-skip-tls-verify", &own).stdout, "OK\n");
     let refused = run(&format!("--cacert={other}"), &own);
-    assert!(refused.code == Some(1) && refused.stderr.contains("invalid peer certificate"), "{refused:?}");
+    assert!(
+        refused.code == Some(1) && refused.stderr.contains("x509: certificate signed by unknown authority"),
+        "{refused:?}"
+    );
     let half = run(&format!("--cacert={ca}"), &own[..1]);
     let text = format!("Error: KeyFile and CertFile must both be present[key: , cert: {cert}]\n");
     assert_eq!((half.code, half.stderr), (Some(128), text));

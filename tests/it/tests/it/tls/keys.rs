@@ -4,7 +4,7 @@ use std::path::Path;
 
 use etcd_it::{Ctl, foreign};
 
-use super::material::{Curl, run, start, text};
+use super::material::{Curl, run, start};
 use crate::lone::Lone;
 
 /// Types of keys: a name, the first line of the file, and the arguments of `openssl`.
@@ -63,22 +63,6 @@ fn keys_of_every_type() {
         assert!(server.output().contains("ignoring client auto TLS since certs given"));
         assert!(server.output().contains("ignoring peer auto TLS since certs given"));
     }
-}
-
-#[test]
-fn a_key_on_p_521_is_refused_with_a_hint() {
-    let Some(program) = foreign("openssl") else { return };
-    let mut lone = Lone::new();
-    lone.spec.security = etcd_testkit::Security::Auto;
-    let (cert, key) = (lone.scratch.text("own.crt"), lone.scratch.text("own.key"));
-    openssl(&program, &["ecparam", "-genkey", "-name", "secp521r1", "-out", "{key}"], &key);
-    let request = ["req", "-x509", "-new", "-key", "{key}", "-days", "2", "-subj", "/CN=own", "-out", &cert];
-    openssl(&program, &request, &key);
-    let more = ["--cert-file", &cert, "--key-file", &key];
-    let ended = etcd_it::Server::start(&lone.scratch, lone.with(&more)).wait();
-    assert_eq!(ended.code, Some(1), "{ended:?}");
-    assert!(ended.stderr.contains("cannot be used") && ended.stderr.contains("P-256"), "{}", ended.stderr);
-    assert!(text(Path::new(&key)).ends_with("own.key"));
 }
 
 /// Certificates without extensions, as `openssl` creates them by default. One CA signs those of server and client.
