@@ -10,4 +10,5 @@ mod members;
 mod rotation;
 mod stalled;
 mod start;
+mod table;
 mod users;
