@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use etcd_net::{Address, Resolver};
 use etcd_tls::tokio_rustls::server::TlsStream;
 use etcd_tls::{HandshakeError, address};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
@@ -16,7 +17,7 @@ use crate::listener::Socket;
 use crate::options::Options;
 
 /// The time limit for looking up the names of a client's certificate.
-const ADDRESS_CHECK: Duration = Duration::from_secs(5);
+const ADDRESS_CHECK: Duration = Duration::from_secs(10);
 /// The time limit for closing the connection of a rejected client.
 const CLOSE: Duration = Duration::from_secs(1);
 
@@ -60,9 +61,24 @@ pub(crate) async fn secure(options: &Options, socket: Socket, remote: Remote) ->
 
 async fn check_address(stream: &TlsStream<BufReader<Socket>>, ip: IpAddr) -> Result<(), HandshakeError> {
     let Some(certificate) = certificate(stream) else { return Ok(()) };
-    match timeout(ADDRESS_CHECK, address::check(certificate, ip)).await {
+    match timeout(ADDRESS_CHECK, address::check(certificate, ip, &SystemLookup)).await {
         Ok(checked) => checked.map_err(|error| HandshakeError::Failed(io::Error::other(error))),
         Err(_) => Err(HandshakeError::Timeout),
+    }
+}
+
+/// Resolves names like all other connections of a member.
+struct SystemLookup;
+
+impl address::Lookup for SystemLookup {
+    async fn addresses(&self, name: &str) -> Result<Vec<IpAddr>, String> {
+        let found =
+            Resolver::system().resolve(&Address::new(name, 0)).await.map_err(|error| error.to_string())?;
+        Ok(found.iter().map(std::net::SocketAddr::ip).collect())
+    }
+
+    async fn names(&self, address: IpAddr) -> Result<Vec<String>, String> {
+        Resolver::system().names(address).await.map_err(|error| error.to_string())
     }
 }
 

@@ -1,12 +1,22 @@
 //! Checks that a peer's certificate matches the IP address of its connection.
 
-mod reverse;
-
 use std::net::IpAddr;
 
-use tokio::net::lookup_host;
+use futures_util::{StreamExt as _, stream};
 
 use crate::x509::{Certificate, check_hostname};
+
+/// The maximum number of concurrent lookups for one certificate.
+const MAX_LOOKUPS: usize = 16;
+
+/// Finds addresses and names. An error is a text for the log.
+pub trait Lookup: Sync {
+    /// Returns the addresses of a host name.
+    fn addresses(&self, name: &str) -> impl Future<Output = Result<Vec<IpAddr>, String>> + Send;
+
+    /// Returns all host names of an address. A pod that is in two services of Kubernetes has two.
+    fn names(&self, address: IpAddr) -> impl Future<Output = Result<Vec<String>, String>> + Send;
+}
 
 /// The certificate does not match the address of the connection.
 #[derive(Debug, thiserror::Error)]
@@ -39,13 +49,13 @@ pub enum AddressError {
 /// - The reverse lookup of `remote` gives names, and one of them matches one of its host names. Wildcards are
 ///   only considered here.
 ///
-/// The system's resolver is used. The caller must set a time limit.
+/// The lookups run at the same time, so a slow one does not delay a match. The caller must set a time limit.
 ///
 /// # Errors
 /// If the certificate does not match.
 /// # Source
 /// etcd `client/pkg/transport/listener_tls.go` `checkCertSAN`.
-pub async fn check(certificate: &[u8], remote: IpAddr) -> Result<(), AddressError> {
+pub async fn check(certificate: &[u8], remote: IpAddr, lookup: &impl Lookup) -> Result<(), AddressError> {
     let certificate = Certificate::parse(certificate).map_err(|_| AddressError::Malformed)?;
     let remote = remote.to_canonical();
     let Err(mismatch) = check_hostname(&certificate, &remote.to_string()) else { return Ok(()) };
@@ -56,24 +66,35 @@ pub async fn check(certificate: &[u8], remote: IpAddr) -> Result<(), AddressErro
     if names.is_empty() {
         return Err(AddressError::Address(mismatch.to_string()));
     }
-    let mut reason = None;
-    match reverse::names(remote).await {
-        Ok(found) if found.iter().any(|found| matches_any(&names, found)) => return Ok(()),
-        Ok(_) => {}
-        Err(error) if error.is_no_records_found() => reason = Some(format!("lookup {remote}: no such host")),
-        Err(error) => reason = Some(format!("lookup {remote}: {error}")),
+    match find(&names, remote, lookup).await {
+        Ok(()) => Ok(()),
+        Err(reason) => Err(AddressError::Names { remote, names, reason }),
     }
-    for name in names.iter().filter(|name| !name.starts_with("*.")) {
-        match lookup_host((name.as_str(), 0)).await {
-            Ok(mut found) => {
-                if found.any(|found| found.ip().to_canonical() == remote) {
-                    return Ok(());
-                }
+}
+
+/// Checks that one of `names` belongs to `remote`. The error is that of the last lookup that failed.
+async fn find(names: &[String], remote: IpAddr, lookup: &impl Lookup) -> Result<(), Option<String>> {
+    let hosts = names.iter().filter(|name| !name.starts_with("*.")).map(Some);
+    let lookups: Vec<_> = [None]
+        .into_iter()
+        .chain(hosts)
+        .map(|host| async move {
+            match host {
+                None => Ok(lookup.names(remote).await?.iter().any(|found| matches_any(names, found))),
+                Some(host) => Ok(lookup.addresses(host).await?.iter().any(|ip| ip.to_canonical() == remote)),
             }
-            Err(error) => reason = Some(error.to_string()),
+        })
+        .collect();
+    let mut outcomes = stream::iter(lookups).buffer_unordered(MAX_LOOKUPS);
+    let mut reason = None;
+    while let Some(outcome) = outcomes.next().await {
+        match outcome {
+            Ok(true) => return Ok(()),
+            Ok(false) => {}
+            Err(error) => reason = Some(error),
         }
     }
-    Err(AddressError::Names { remote, names, reason })
+    Err(reason)
 }
 
 /// Returns whether the host name `found` is one of `names` or matches one of their wildcards.

@@ -239,6 +239,29 @@ fn host_names_match_names_and_wildcards() {
     }
 }
 
+/// Knows `localhost`, and two names of 10.0.0.7. Lookups of `silent.test` never end.
+struct Zone;
+
+impl crate::address::Lookup for Zone {
+    async fn addresses(&self, name: &str) -> Result<Vec<std::net::IpAddr>, String> {
+        match name {
+            "localhost" => Ok(vec![[127, 0, 0, 1].into()]),
+            "silent.test" => std::future::pending().await,
+            _ => Err(format!("lookup {name}: no such host")),
+        }
+    }
+
+    async fn names(&self, address: std::net::IpAddr) -> Result<Vec<String>, String> {
+        let names = ["kv-0.front.shop.test", "kv-0.kv.shop.test"].map(str::to_owned);
+        if address.to_string() == "10.0.0.7" {
+            Ok(names.into())
+        } else {
+            Err(format!("lookup {address}: no such host"))
+        }
+    }
+}
+
+/// etcd 3.7.1 accepts a member if any of its PTR records matches (`listener_tls.go` `isHostInDNS`).
 #[tokio::test]
 async fn the_remote_address_must_match_the_certificate() {
     let authority = Authority::new("a");
@@ -247,7 +270,9 @@ async fn the_remote_address_must_match_the_certificate() {
         crate::pem::certificates(&pair.cert).unwrap().remove(0)
     };
     let check = async |hosts: &[&str], remote: &str| {
-        crate::address::check(&der(hosts), remote.parse().unwrap()).await.map_err(|error| error.to_string())
+        crate::address::check(&der(hosts), remote.parse().unwrap(), &Zone)
+            .await
+            .map_err(|error| error.to_string())
     };
     assert_eq!(check(&["10.0.0.1", "10.0.0.2"], "10.0.0.2").await, Ok(()));
     assert_eq!(check(&["10.0.0.1"], "::ffff:10.0.0.1").await, Ok(()));
@@ -256,6 +281,9 @@ async fn the_remote_address_must_match_the_certificate() {
     assert_eq!(wrong, Err("x509: certificate is valid for 10.0.0.1, 10.0.0.2, not 10.0.0.3".to_owned()));
     assert_eq!(check(&["localhost"], "127.0.0.1").await, Ok(()));
     assert_eq!(check(&["10.0.0.1", "localhost"], "127.0.0.1").await, Ok(()));
+    assert_eq!(check(&["silent.test", "localhost"], "127.0.0.1").await, Ok(()));
+    assert_eq!(check(&["*.kv.shop.test"], "10.0.0.7").await, Ok(()));
+    assert!(check(&["*.other.shop.test"], "10.0.0.7").await.is_err());
     let wrong = check(&["localhost"], "127.77.0.1").await.unwrap_err();
     assert!(
         wrong.starts_with(r#"tls: "127.77.0.1" does not match any of DNSNames ["localhost"]"#),
