@@ -6,8 +6,8 @@ mod dispatch;
 mod large;
 mod open_stream;
 mod options;
+mod services;
 mod shared;
-mod surface;
 
 use std::sync::Arc;
 
@@ -27,11 +27,11 @@ use crate::{Error, Replica, WatchStream, http as plain, watch};
 pub(crate) use call::Call;
 pub(crate) use dispatch::route;
 use dispatch::{Route, with_trace};
-pub(crate) use large::{Arrival, Gate, SMALL, next_data, size_of_waiting};
+pub(crate) use large::{LimitedStreamReader, RequestReservation, SMALL, next_data, size_of_waiting};
 pub(crate) use open_stream::OpenStream;
 pub use options::Options;
+pub use services::ServiceSet;
 pub(crate) use shared::Shared;
-pub use surface::Surface;
 
 /// The API of one member. Clones share its state.
 #[derive(Clone)]
@@ -39,7 +39,7 @@ pub struct Api {
     shared: Arc<Shared>,
     http: Router,
     tracer: Option<Arc<dyn Tracer>>,
-    surface: Surface,
+    services: ServiceSet,
 }
 
 impl Api {
@@ -52,7 +52,7 @@ impl Api {
     ) -> Self {
         let shared = Arc::new(Shared::new(replica, options, metrics, registry));
         let http = plain::router(Arc::clone(&shared));
-        Self { shared, http, tracer: None, surface: Surface::All }
+        Self { shared, http, tracer: None, services: ServiceSet::All }
     }
 
     /// Opens a watch stream without a connection, for a caller with these headers. The rules for calls also apply to

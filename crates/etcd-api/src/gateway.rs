@@ -8,7 +8,6 @@
 //!
 //! Source: etcd `api/etcdserverpb/rpc.proto` (paths), grpc-gateway `runtime` (statuses, errors, streams).
 
-mod arriving;
 mod body;
 mod decode;
 mod encode;
@@ -16,6 +15,7 @@ mod failure;
 pub(crate) mod fuzz;
 mod scan;
 mod stream;
+mod transcoder;
 mod value;
 mod websocket;
 
@@ -23,21 +23,21 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use bytes::{BufMut as _, Bytes};
-use etcd_http::{Client, long_work};
+use etcd_http::{Client, run_cpu_bound};
 use etcd_proto::schema::{METHODS, Method};
 use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{HeaderMap, Request, Response, StatusCode, Version};
 use tonic::Status;
 
-use crate::api::{Arrival, Gate, SMALL, size_of_waiting};
+use crate::api::{LimitedStreamReader, RequestReservation, SMALL, size_of_waiting};
 use crate::body::RequestBody;
 use crate::grpc::{Body, Rpc, deadline};
 use crate::http::text;
 use crate::serve::Remote;
 use crate::{Access, Api};
-use arriving::Arriving;
 use body::Values;
 use failure::failure;
+use transcoder::ResponseTranscoder;
 
 /// The calls by path.
 static CALLS: LazyLock<HashMap<&str, (Rpc, &'static Method)>> = LazyLock::new(|| {
@@ -99,7 +99,7 @@ async fn answer_call(api: Api, request: Request<RequestBody>, remote: Remote) ->
     if let Err(full) = unfinished.count(size_of_waiting(&parts.headers)) {
         return failure(&full.into());
     }
-    let values = Values::new(body, limit, Gate::new(call));
+    let values = Values::new(body, limit, LimitedStreamReader::new(call));
     let gateway = Gateway { api, method, headers, remote, unfinished: Some(unfinished) };
     let answered = match (method.streams_requests, method.streams_responses) {
         (_, true) => gateway.stream(values).await,
@@ -115,7 +115,7 @@ struct Gateway {
     headers: HeaderMap,
     remote: Remote,
     /// Counts the request until its first value has arrived.
-    unfinished: Option<Arrival>,
+    unfinished: Option<RequestReservation>,
 }
 
 /// The maximum size of a request that is converted on the thread of the connection. Larger ones would delay other clients.
@@ -128,14 +128,14 @@ impl Gateway {
         let frame = if json.len() > CONVERTED_AT_ONCE {
             let method = self.method;
             let convert = move || frame(method, &json);
-            let converted = tokio::task::spawn_blocking(|| long_work(convert)).await;
+            let converted = tokio::task::spawn_blocking(|| run_cpu_bound(convert)).await;
             converted.map_err(|_| Status::internal("the request cannot be converted"))??
         } else {
             frame(self.method, &json)?
         };
         drop(values);
         let response = self.call(axum::body::Body::from(frame)).await;
-        Arriving::new(self.method.response, response).into_json().await.map(success)
+        ResponseTranscoder::new(self.method.response, response).into_json().await.map(success)
     }
 
     /// Returns the first value of the body. There is a timeout for it.

@@ -7,13 +7,13 @@
 mod admission;
 mod body;
 mod call;
+mod chunks;
 pub(crate) mod deadline;
 mod deferred;
 mod health;
 mod leader;
 mod message;
 mod messages;
-mod parts;
 mod response_sender;
 mod rest;
 mod rpc;
@@ -23,11 +23,11 @@ mod stream;
 
 pub(crate) use body::Body;
 pub(crate) use call::{Received, RequestSummary, Unary, answer, answer_range, receive, refuse};
+pub(crate) use chunks::{Chunk, ChunkSource};
 pub(crate) use health::{HealthService, health};
 pub(crate) use leader::{leader_is_lost, requires_leader};
 pub(crate) use message::{MessageReader, PREFIX, SEND_LIMIT as MESSAGE_LIMIT, decode, encode_into};
 pub(crate) use messages::Messages;
-pub(crate) use parts::{Part, Parts};
 pub(crate) use response_sender::ResponseSender;
 pub(crate) use rpc::Rpc;
 pub(crate) use slow::SlowLog;

@@ -60,7 +60,7 @@ async fn version(State(shared): State<Arc<Shared>>, method: Method) -> Response 
 }
 
 async fn show_metrics(State(shared): State<Arc<Shared>>, request: HeaderMap) -> Response {
-    if etcd_http::room().await.is_err() {
+    if etcd_http::wait_for_capacity().await.is_err() {
         return text(StatusCode::TOO_MANY_REQUESTS, "too many unread responses\n");
     }
     let encoding = Encoding::accepted(&request);

@@ -34,7 +34,6 @@ mod auth;
 mod body;
 mod candidate;
 mod cluster;
-mod delays;
 mod election;
 mod gateway;
 mod grpc;
@@ -46,6 +45,7 @@ mod maintenance;
 mod range;
 mod slots;
 mod snapshot;
+mod timings;
 mod watch;
 
 pub mod metrics;
@@ -55,13 +55,13 @@ mod trace;
 #[doc(hidden)]
 pub mod fuzz;
 
-pub use api::{Api, Options, Surface};
+pub use api::{Api, Options, ServiceSet};
 pub use auth::{Access, AccountChange, Caller, CommonName, Credentials};
-pub use delays::{Delay, Delays, Wait};
 pub use error::Error;
 pub use replica::{
-    Accounts, Answer, Deferred, IsWanted, KeyspaceHash, Maintenance, MemberView, MembersError, Membership,
-    RangeCursor, RangePosition, RangeTail, Replica, ReplicaStatus, SnapshotSource, Turn,
+    Accounts, Answer, CancelCheck, Deferred, ExclusivePermit, KeyspaceHash, Maintenance, MemberView,
+    MembersError, Membership, RangeCursor, RangePosition, RangeTail, Replica, ReplicaStatus, SnapshotSource,
 };
+pub use timings::{Delay, RequestTimings, Wait};
 pub use trace::{Span, Tracer};
 pub use watch::WatchStream;

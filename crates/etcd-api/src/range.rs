@@ -9,7 +9,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
 use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse, RangeStreamResponse, ResponseHeader};
 use etcd_proto::prost::Message as _;
@@ -19,7 +19,7 @@ use crate::api::{Call, Shared};
 use crate::grpc::{Producer, ServerStream, Sink, StartedCall};
 use crate::kv::decoded;
 use crate::replica::{RangeCursor, RangePosition, RangeTail};
-use crate::slots::Slots;
+use crate::slots::FairSemaphore;
 use crate::{Error, validate};
 
 /// The size of the parts that are sent.
@@ -84,7 +84,7 @@ pub(crate) struct RangeStream;
 impl ServerStream for RangeStream {
     type Request = RangeRequest;
 
-    fn slots<'a>(request: &RangeRequest, call: &'a Call) -> &'a Slots {
+    fn slots<'a>(request: &RangeRequest, call: &'a Call) -> &'a FairSemaphore {
         if has_parts(request) { &call.long_ranges } else { &call.large_answers }
     }
 
@@ -124,14 +124,14 @@ fn stream(cursor: &dyn RangeCursor, header: &ResponseHeader, sink: &Sink) -> Res
     let mut message = Pairs::new();
     let mut limit = FIRST_MESSAGE_BYTES;
     let mut refused = None;
-    reach(Place::BeforeRangeStreamChunk);
+    reach(Failpoint::BeforeRangeStreamChunk);
     let tail = read_all(cursor, &RangePosition::default(), &mut |row| {
         message.push(row);
         if message.len() < limit {
             return ControlFlow::Continue(());
         }
         limit = MESSAGE_BYTES;
-        reach(Place::BeforeRangeStreamChunk);
+        reach(Failpoint::BeforeRangeStreamChunk);
         match sink.send_frame(std::mem::replace(&mut message, Pairs::new()).into_stream_frame()) {
             Ok(()) => ControlFlow::Continue(()),
             Err(error) => {

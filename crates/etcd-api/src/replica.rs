@@ -2,10 +2,10 @@
 
 mod accounts;
 mod answer;
+mod exclusive_permit;
 mod maintenance;
 mod members;
 mod range;
-mod turn;
 
 use async_trait::async_trait;
 use etcd_membership::{ClusterId, Member, MemberId};
@@ -20,11 +20,11 @@ use crate::{Caller, Error};
 
 pub use accounts::Accounts;
 pub(crate) use answer::complete;
-pub use answer::{Answer, Deferred, IsWanted};
+pub use answer::{Answer, CancelCheck, Deferred};
+pub use exclusive_permit::ExclusivePermit;
 pub use maintenance::{Maintenance, SnapshotSource};
 pub use members::{MembersError, Membership};
 pub use range::{RangeCursor, RangePosition, RangeTail};
-pub use turn::Turn;
 
 /// A member with a replicated key-value store.
 ///

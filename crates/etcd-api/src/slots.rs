@@ -28,7 +28,7 @@ const WAITING: usize = 256;
 
 /// The slots of one type. Clones share them.
 #[derive(Clone)]
-pub(crate) struct Slots {
+pub(crate) struct FairSemaphore {
     state: Arc<Mutex<SlotState>>,
     /// The clients that wait. If there are too many, one of the user with the most waiting clients is refused.
     waiting: FairLimit,
@@ -49,12 +49,12 @@ struct Ticket {
 
 /// A slot, or a wait for one. It is released when it is dropped.
 pub(crate) struct Slot {
-    slots: Slots,
+    slots: FairSemaphore,
     id: Id,
     ticket: Arc<Ticket>,
 }
 
-impl Slots {
+impl FairSemaphore {
     pub(crate) fn new(slots: usize) -> Self {
         let state = SlotState { table: Table::new(slots), tickets: HashMap::new() };
         Self { state: Arc::new(Mutex::new(state)), waiting: FairLimit::new(WAITING, Duration::MAX) }
@@ -166,7 +166,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_place_goes_from_one_client_to_the_next() {
-        let slots = Slots::new(1);
+        let slots = FairSemaphore::new(1);
         let first = slots.take(owner("a")).await.ok().unwrap();
         let second = tokio::spawn({
             let slots = slots.clone();
@@ -181,7 +181,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_response_that_cannot_be_prepared_loses_its_slot() {
-        let slots = Slots::new(1);
+        let slots = FairSemaphore::new(1);
         let first = slots.take(owner("a")).await.ok().unwrap();
         let mut preparing = Box::pin(first.prepare(std::future::pending::<Result<(), Error>>()));
         assert!((&mut preparing).now_or_never().is_none());
@@ -193,7 +193,7 @@ mod tests {
 
     #[tokio::test]
     async fn the_time_of_preparing_is_not_a_delay_of_the_client() {
-        let slots = Slots::new(1);
+        let slots = FairSemaphore::new(1);
         let first = slots.take(owner("a")).await.ok().unwrap();
         first.prepare(async { Ok(()) }).await.ok().unwrap();
         let _waiting = slots.request(owner("b"), Instant::now());
@@ -203,7 +203,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_user_with_many_waiting_clients_keeps_out_no_other_user() {
-        let slots = Slots::new(1);
+        let slots = FairSemaphore::new(1);
         let held = slots.take(owner("a")).await.ok().unwrap();
         let mut many: Vec<_> = (0..WAITING).map(|_| Box::pin(slots.take(owner("a")))).collect();
         for waiting in &mut many {

@@ -13,7 +13,7 @@ use tracing::{info, warn};
 
 use crate::api::Call;
 use crate::grpc::{Producer, ServerStream, Sink};
-use crate::slots::Slots;
+use crate::slots::FairSemaphore;
 use crate::{Error, SnapshotSource};
 
 /// The size of the chunks.
@@ -28,7 +28,7 @@ pub(crate) struct Snapshot;
 impl ServerStream for Snapshot {
     type Request = SnapshotRequest;
 
-    fn slots<'a>(_request: &SnapshotRequest, call: &'a Call) -> &'a Slots {
+    fn slots<'a>(_request: &SnapshotRequest, call: &'a Call) -> &'a FairSemaphore {
         &call.snapshots
     }
 

@@ -8,7 +8,7 @@ mod request;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use etcd_auth::{Accounts, AuthError, Touched};
+use etcd_auth::{AuthError, AuthStore, Touched};
 use etcd_storage::{Batch, Storage};
 
 pub use permit::LeaseKeys;
@@ -20,7 +20,7 @@ pub use request::AuthRequest;
 ///
 /// Only the apply thread changes it.
 #[derive(Debug, Clone)]
-pub struct AuthState(Arc<ArcSwap<Accounts>>);
+pub struct AuthState(Arc<ArcSwap<AuthStore>>);
 
 /// The effect of a change on existing tokens.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl AuthState {
     }
 
     /// Returns the current users and roles.
-    pub fn get(&self) -> Arc<Accounts> {
+    pub fn get(&self) -> Arc<AuthStore> {
         self.0.load_full()
     }
 
@@ -76,9 +76,9 @@ impl AuthState {
     fn change(
         &self,
         batch: &mut Batch,
-        change: impl FnOnce(&mut Accounts) -> Result<Touched, AuthError>,
+        change: impl FnOnce(&mut AuthStore) -> Result<Touched, AuthError>,
     ) -> Result<(), AuthError> {
-        let mut accounts = Accounts::clone(&self.0.load());
+        let mut accounts = AuthStore::clone(&self.0.load());
         let touched = change(&mut accounts)?;
         records::store(&accounts, &touched, batch);
         self.0.store(Arc::new(accounts));

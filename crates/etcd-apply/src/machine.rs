@@ -5,7 +5,7 @@ mod error;
 mod keys;
 mod old_versions;
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_mvcc::{CompactError, Store, WriteTxn, Writer};
 use etcd_proto::raftpb::{ConfChange, ConfState, Entry, EntryType};
 use etcd_storage::{Bucket, Storage};
@@ -153,11 +153,11 @@ impl Machine {
         }
         match entry.r#type() {
             EntryType::EntryNormal => {
-                reach(Place::BeforeApplyOneEntryNormal);
+                reach(Failpoint::BeforeApplyOneEntryNormal);
                 self.apply_normal(entry, observer)?;
             }
             EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => {
-                reach(Place::BeforeApplyOneConfChange);
+                reach(Failpoint::BeforeApplyOneConfChange);
                 self.apply_conf_change(entry, raft, observer)?;
             }
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use etcd_membership::Member;
-use etcd_mvcc::{CompactError, Unread, WriteError};
+use etcd_mvcc::{CompactError, LazyResponse, WriteError};
 use etcd_proto::etcdserverpb::{
     AlarmMember, CompactionResponse, DeleteRangeResponse, LeaseGrantResponse, LeaseRevokeResponse,
     PutResponse, TxnResponse,
@@ -19,11 +19,11 @@ pub type Outcome = Result<Response, ApplyError>;
 #[non_exhaustive]
 pub enum Response {
     /// The key was put.
-    Put(Unread<PutResponse>),
+    Put(LazyResponse<PutResponse>),
     /// The keys were deleted.
-    DeleteRange(Unread<DeleteRangeResponse>),
+    DeleteRange(LazyResponse<DeleteRangeResponse>),
     /// The transaction has run.
-    Txn(Unread<TxnResponse>),
+    Txn(LazyResponse<TxnResponse>),
     /// The compaction has started.
     Compaction {
         /// The response.

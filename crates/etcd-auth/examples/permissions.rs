@@ -1,10 +1,10 @@
 //! Prints the permissions of some users.
 #![expect(clippy::print_stdout, reason = "an example")]
 
-use etcd_auth::{Accounts, AuthError, Identity, Kind, Permission, ROOT};
+use etcd_auth::{AuthError, AuthStore, Identity, Kind, Permission, ROOT};
 
 fn main() -> Result<(), AuthError> {
-    let mut accounts = Accounts::default();
+    let mut accounts = AuthStore::default();
     for user in [ROOT, "ann", "bob"] {
         let _stored = accounts.add_user(user, "", true)?;
     }

@@ -1,6 +1,6 @@
 //! Users, roles, range permissions, tokens and password hashes: checks what a user may do.
 //!
-//! [`Accounts`] is the replicated part: users, roles, whether authentication is enabled, and the auth
+//! [`AuthStore`] is the replicated part: users, roles, whether authentication is enabled, and the auth
 //! revision, which increases with every change. It checks whether an [`Identity`] may access a key, a range
 //! or the cluster itself. The other parts find the identity of a request: [`password`] hashes and compares
 //! passwords, [`SimpleTokens`] is the table of simple tokens of one member, and [`Jwt`] signs and verifies
@@ -15,9 +15,9 @@
 //! This crate does not know how accounts are stored, or how requests arrive.
 //!
 //! ```
-//! use etcd_auth::{Accounts, AuthError, Identity, Kind, Permission};
+//! use etcd_auth::{AuthStore, AuthError, Identity, Kind, Permission};
 //!
-//! let mut accounts = Accounts::default();
+//! let mut accounts = AuthStore::default();
 //! accounts.add_user("root", "", false)?;
 //! accounts.grant_role("root", "root")?;
 //! accounts.add_user("ann", "", false)?;
@@ -32,22 +32,22 @@
 //! # Ok::<(), AuthError>(())
 //! ```
 
-mod accounts;
 mod error;
 mod identity;
 mod intervals;
 mod permission;
+mod store;
 
 mod jwt;
 pub mod password;
 mod simple;
 mod token_options;
 
-pub use accounts::{Accounts, LoginCheck, ROOT, Role, Touched, User};
 pub use error::AuthError;
 pub use identity::Identity;
 pub use intervals::Intervals;
 pub use jwt::{Algorithm, Jwt, KeyError, SignError, VerifiedToken};
 pub use permission::{Kind, Permission};
 pub use simple::SimpleTokens;
+pub use store::{AuthStore, LoginCheck, ROOT, Role, Touched, User};
 pub use token_options::{JwtOptions, OptionsError, TokenOptions};

@@ -1,6 +1,6 @@
 //! The mechanisms for finding the members of a cluster. A member uses exactly one.
 
-use etcd_discovery::{DiscoveryError, Found, V2Options, V3Options, join_v2, join_v3};
+use etcd_discovery::{DiscoveredCluster, DiscoveryError, V2Options, V3Options, join_v2, join_v3};
 use etcd_membership::Cluster;
 use etcd_net::Resolver;
 use tracing::{error, info, warn};
@@ -59,8 +59,8 @@ pub(crate) async fn discover(options: &Options, token: &str) -> Result<InitialCl
     cluster(options, found)
 }
 
-fn cluster(options: &Options, found: Found) -> Result<InitialCluster, BootstrapError> {
-    let Found { token, members: map, .. } = found;
+fn cluster(options: &Options, found: DiscoveredCluster) -> Result<InitialCluster, BootstrapError> {
+    let DiscoveredCluster { token, members: map, .. } = found;
     if map.has_duplicate_url() {
         return Err(BootstrapError::DuplicateDiscovered { map });
     }

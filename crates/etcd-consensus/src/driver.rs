@@ -2,13 +2,14 @@
 //!
 //! The `raft` thread never blocks on the others. It sends rounds to `wal`, and committed entries to `apply`, which runs
 //! the state machine. `wal` writes everything that arrived during its last sync at once. Both report back through an
-//! atomic counter. Short turns of the `raft` thread run on the thread that has an input for it, see [`turns`].
+//! atomic counter. Short turns of the `raft` thread run on the thread that has an input for it, see [`event_loop`].
 
-mod announcer;
 pub(crate) mod apply_thread;
 mod batcher;
 pub(crate) mod checkpoint;
+mod commit_notifier;
 pub(crate) mod control;
+mod event_loop;
 pub(crate) mod handle;
 pub(crate) mod log;
 pub(crate) mod machine;
@@ -22,7 +23,6 @@ pub(crate) mod shared;
 mod start;
 pub(crate) mod status;
 mod sync;
-mod turns;
 pub(crate) mod wal_thread;
 
 #[cfg(test)]

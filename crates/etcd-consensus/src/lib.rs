@@ -95,7 +95,7 @@ pub use core::storage::Position;
 pub use core::validate::StepError;
 pub use core::{ConfChangeError, Core, ProposeError, ReadIndexError, TransferError};
 pub use driver::control::Progress;
-pub use driver::handle::{HandOverError, Raft, SubmitError};
+pub use driver::handle::{Raft, SubmitError, TransferLeaderError};
 pub use driver::log::{Appended, Log, Round};
 pub use driver::machine::{ApplyConfError, ApplyContext, StateMachine, Stop};
 pub use driver::metrics::{Counter, Metrics};

@@ -1,11 +1,11 @@
-//! Checks `driver/turns.rs` with loom: in all orders of its threads, no input is left without a turn.
+//! Checks `driver/event_loop.rs` with loom: in all orders of its threads, no input is left without a turn.
 //!
 //! The file is compiled here once more, with loom's types. A thread that sleeps has no timeout here, so a lost
 //! wake-up is a deadlock, which loom reports.
 #![expect(clippy::unwrap_used, reason = "a test")]
 
-#[path = "../src/driver/turns.rs"]
-mod turns;
+#[path = "../src/driver/event_loop.rs"]
+mod event_loop;
 
 mod sync {
     pub(crate) use loom::sync::atomic::{AtomicBool, fence};
@@ -42,15 +42,15 @@ mod sync {
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use event_loop::{EventLoop, Handler};
 use loom::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use turns::{Turn, Turns};
 
 /// The number of threads with one input each.
 const INPUTS: usize = 2;
 
 #[derive(Default)]
 struct State {
-    turns: Turns,
+    event_loop: EventLoop,
     queued: AtomicUsize,
     is_done: AtomicBool,
 }
@@ -62,7 +62,7 @@ struct Counter {
     next_tick: Instant,
 }
 
-impl Turn for Counter {
+impl Handler for Counter {
     fn is_long(&self) -> bool {
         self.is_long
     }
@@ -70,7 +70,7 @@ impl Turn for Counter {
     fn run(&mut self) -> Option<Instant> {
         if self.state.queued.load(Ordering::Acquire) == INPUTS {
             self.state.is_done.store(true, Ordering::Release);
-            self.state.turns.wake();
+            self.state.event_loop.wake();
         }
         Some(self.next_tick)
     }
@@ -89,12 +89,12 @@ fn every_input_gets_a_turn() {
                 let state = Arc::clone(&state);
                 loom::thread::spawn(move || {
                     state.queued.fetch_add(1, Ordering::Release);
-                    state.turns.notify().unwrap();
+                    state.event_loop.notify().unwrap();
                 })
             });
             let next_tick = Instant::now() + Duration::from_secs(3600);
             let counter = Counter { state: Arc::clone(&state), is_long, next_tick };
-            state.turns.run(Box::new(counter), || state.is_done.load(Ordering::Acquire)).unwrap();
+            state.event_loop.run(Box::new(counter), || state.is_done.load(Ordering::Acquire)).unwrap();
             senders.into_iter().for_each(|sender| sender.join().unwrap());
         });
     }

@@ -51,7 +51,7 @@ pub(crate) fn check(entry: &Entry) -> Result<String, DiscoveryError> {
 /// The cluster that was found with a token. All its members get the same one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Found {
+pub struct DiscoveredCluster {
     /// The text that member ids are derived from: the URL for v2 discovery, the token for v3.
     pub token: String,
     /// The id with which this member registered.
@@ -60,7 +60,7 @@ pub struct Found {
     pub members: UrlsMap,
 }
 
-impl Found {
+impl DiscoveredCluster {
     /// `entries` must be complete and in the order of registration.
     pub(crate) fn new(token: &str, local: &Local, entries: &[Entry]) -> Result<Self, DiscoveryError> {
         let mut names = std::collections::BTreeSet::new();

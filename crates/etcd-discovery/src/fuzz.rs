@@ -4,7 +4,7 @@ use etcd_membership::Urls;
 use etcd_proto::etcdserverpb::RangeResponse;
 use etcd_proto::prost::Message as _;
 
-use crate::entry::{Entry, Found, Local};
+use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::DiscoveryError;
 use crate::join::{by_registration, cluster_members};
 use crate::retry::Failure;
@@ -44,7 +44,7 @@ fn check_answer(size: Result<usize, Failure>, entries: Result<Vec<Entry>, Failur
         let own = entries[size - 1].id.clone();
         let found = cluster_members(entries.clone(), size, &own).and_then(|first| {
             assert_eq!(first.len(), size, "the cluster is as large as was said");
-            Found::new("token", &local, &first)
+            DiscoveredCluster::new("token", &local, &first)
         });
         match found {
             Ok(found) => assert_eq!(found.members.len(), size, "each member has one name"),

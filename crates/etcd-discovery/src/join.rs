@@ -6,11 +6,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tracing::info;
 
-use crate::entry::{Entry, Found, Local};
+use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::DiscoveryError;
-use crate::pauses::Pauses;
 use crate::progress::Progress;
 use crate::retry::{Failure, Phase, Retry};
+use crate::sleeper::Sleeper;
 
 /// If a wait ends sooner than this without a change, the client pauses before it asks again.
 const MIN_WAIT: Duration = Duration::from_secs(1);
@@ -44,8 +44,8 @@ pub(crate) async fn join<R: Registry>(
     registry: &mut R,
     token: &str,
     local: &Local,
-    pauses: &Arc<dyn Pauses>,
-) -> Result<Found, DiscoveryError> {
+    pauses: &Arc<dyn Sleeper>,
+) -> Result<DiscoveredCluster, DiscoveryError> {
     let own = local.id.to_string();
     let mut retry = Retry::new(Arc::clone(pauses), registry.address());
     let (size, entries, _) = read_state(registry, &mut retry, Phase::StatusCheck).await?;
@@ -63,7 +63,7 @@ pub(crate) async fn join<R: Registry>(
         let first = cluster_members(entries, size, &own)?;
         progress.log(size, &first);
         if first.len() == size {
-            return Found::new(token, local, &first);
+            return DiscoveredCluster::new(token, local, &first);
         }
         let news = first.len() != known;
         known = first.len();

@@ -9,11 +9,11 @@
 //! - [`join_v3`]: the service is an etcd cluster with the v3 API.
 //!
 //! # Invariants
-//! - All members of a token get the same [`Found`], or an error.
+//! - All members of a token get the same [`DiscoveredCluster`], or an error.
 //! - The size of answers, the number of redirects and the duration of requests are limited. Only the wait
 //!   for other members has no limit, because they may start much later. The log says which members are
 //!   missing.
-//! - Temporary failures are retried, with increasing pauses ([`Pauses`]). Other failures end with a
+//! - Temporary failures are retried, with increasing pauses ([`Sleeper`]). Other failures end with a
 //!   [`DiscoveryError`].
 //! - Error messages contain no passwords, not even those from URLs.
 //!
@@ -35,9 +35,9 @@ mod entry;
 mod error;
 mod join;
 mod options;
-mod pauses;
 mod progress;
 mod retry;
+mod sleeper;
 #[cfg(test)]
 mod tests;
 mod v2;
@@ -46,9 +46,9 @@ mod v3;
 #[doc(hidden)]
 pub mod fuzz;
 
-pub use entry::Found;
+pub use entry::DiscoveredCluster;
 pub use error::DiscoveryError;
 pub use options::{Password, V2Options, V3Options};
-pub use pauses::{Pauses, RealPauses};
+pub use sleeper::{RealPauses, Sleeper};
 pub use v2::join_v2;
 pub use v3::join_v3;

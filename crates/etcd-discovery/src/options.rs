@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::pauses::{Pauses, RealPauses};
+use crate::sleeper::{RealPauses, Sleeper};
 
 /// Options of a v2 discovery service.
 #[derive(Debug, Clone)]
@@ -22,7 +22,7 @@ pub struct V2Options {
     /// Maximum duration of one wait for changes. After that, the members are read again. etcd: unlimited.
     pub wait_timeout: Duration,
     /// Waits between attempts.
-    pub pauses: Arc<dyn Pauses>,
+    pub pauses: Arc<dyn Sleeper>,
 }
 
 impl V2Options {
@@ -66,7 +66,7 @@ pub struct V3Options {
     /// Maximum duration of one wait for changes. After that, the members are read again. etcd: unlimited.
     pub wait_timeout: Duration,
     /// Waits between attempts.
-    pub pauses: Arc<dyn Pauses>,
+    pub pauses: Arc<dyn Sleeper>,
 }
 
 impl V3Options {

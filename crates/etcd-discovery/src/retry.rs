@@ -6,7 +6,7 @@ use std::time::Duration;
 use tracing::warn;
 
 use crate::error::DiscoveryError;
-use crate::pauses::Pauses;
+use crate::sleeper::Sleeper;
 
 const FIRST_PAUSE: Duration = Duration::from_secs(2);
 const MAX_PAUSE: Duration = Duration::from_secs(256);
@@ -52,14 +52,14 @@ impl Phase {
 
 /// Pauses of 2, 4, 8 … 256 s between attempts. They start again at 2 s after a success.
 pub(crate) struct Retry {
-    pauses: Arc<dyn Pauses>,
+    pauses: Arc<dyn Sleeper>,
     /// The address of the service, for the log.
     address: String,
     next: Duration,
 }
 
 impl Retry {
-    pub(crate) fn new(pauses: Arc<dyn Pauses>, address: String) -> Self {
+    pub(crate) fn new(pauses: Arc<dyn Sleeper>, address: String) -> Self {
         Self { pauses, address, next: FIRST_PAUSE }
     }
 

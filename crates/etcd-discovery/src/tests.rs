@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use etcd_membership::Urls;
 
-use crate::entry::{Entry, Found, Local};
+use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::shorten;
 use crate::join::{Registry, join, parse_size};
 use crate::retry::Failure;
-use crate::{DiscoveryError, Pauses};
+use crate::{DiscoveryError, Sleeper};
 
 /// Pauses that take no time and are recorded.
 #[derive(Debug, Default)]
-struct NoPauses(Mutex<Vec<u64>>);
+struct NoSleep(Mutex<Vec<u64>>);
 
-impl Pauses for NoPauses {
+impl Sleeper for NoSleep {
     fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         self.0.lock().unwrap().push(length.as_secs());
         Box::pin(std::future::ready(()))
@@ -93,9 +93,9 @@ fn others(count: usize) -> Vec<(String, String)> {
     (1..=count).map(|n| (format!("{n:x}"), format!("infra{n}=http://10.0.1.1{n}:2380"))).collect()
 }
 
-async fn run(table: &mut Table) -> (Result<Found, DiscoveryError>, Vec<u64>) {
-    let pauses = Arc::new(NoPauses::default());
-    let dynamic: Arc<dyn Pauses> = pauses.clone();
+async fn run(table: &mut Table) -> (Result<DiscoveredCluster, DiscoveryError>, Vec<u64>) {
+    let pauses = Arc::new(NoSleep::default());
+    let dynamic: Arc<dyn Sleeper> = pauses.clone();
     let found = join(table, "token", &local(), &dynamic).await;
     let pauses = pauses.0.lock().unwrap().clone();
     (found, pauses)

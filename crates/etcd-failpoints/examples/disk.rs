@@ -3,7 +3,7 @@
 
 use std::io;
 
-use etcd_failpoints::{Place, try_reach};
+use etcd_failpoints::{Failpoint, try_reach};
 
 fn main() -> Result<(), etcd_failpoints::StartError> {
     // GOFAIL_FAILPOINTS='walBeforeSync=2*return("disk gone")' makes the first two attempts fail.
@@ -18,5 +18,5 @@ fn main() -> Result<(), etcd_failpoints::StartError> {
 }
 
 fn write() -> io::Result<()> {
-    try_reach(Place::WalBeforeSync)
+    try_reach(Failpoint::WalBeforeSync)
 }

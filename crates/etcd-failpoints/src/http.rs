@@ -17,7 +17,7 @@ use std::thread;
 
 use tiny_http::{ListenAddr, Method, Request, Response, Server};
 
-use crate::Place;
+use crate::Failpoint;
 use crate::settings::{self, RESPONDING, Unknown};
 
 /// Maximum size of a request body, in bytes.
@@ -67,7 +67,7 @@ fn get(name: &str) -> Answer {
 }
 
 fn list() -> String {
-    let mut lines: Vec<_> = Place::ALL
+    let mut lines: Vec<_> = Failpoint::ALL
         .iter()
         .map(|place| {
             let terms = settings::status(place.name()).ok().flatten().map(|(terms, _)| terms);

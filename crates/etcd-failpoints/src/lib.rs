@@ -1,15 +1,15 @@
 //! Failpoints: named places in a member where a test can make it panic, sleep or return an error.
 //!
-//! The code calls [`reach`] or [`try_reach`] with a [`Place`]. Both do nothing, and cost nothing, unless the
+//! The code calls [`reach`] or [`try_reach`] with a [`Failpoint`]. Both do nothing, and cost nothing, unless the
 //! crate is built with the feature `failpoints`. Then [`start`] reads the settings from the environment and
 //! opens a port for more, in the protocol of Go's gofail, which etcd's own fault injection uses.
 //!
 //! A setting is a list of terms. The first term that applies is executed: `2*sleep("1s")->50%panic`. The
 //! README lists the actions.
 
+mod failpoint;
 #[cfg(feature = "failpoints")]
 mod http;
-mod place;
 #[cfg(feature = "failpoints")]
 mod settings;
 #[cfg(feature = "failpoints")]
@@ -17,7 +17,7 @@ mod terms;
 
 use std::io;
 
-pub use self::place::Place;
+pub use self::failpoint::Failpoint;
 
 /// The settings in the environment cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -65,14 +65,14 @@ pub fn start() -> Result<(), StartError> {
 
 /// Runs the action of `place`. A place that is set to return an error does nothing here.
 #[inline]
-pub fn reach(place: Place) {
+pub fn reach(place: Failpoint) {
     let _ = try_reach(place);
 }
 
 /// Like [`reach`], for code that must not block its thread. Needs a Tokio runtime.
 #[inline]
 #[cfg_attr(not(feature = "failpoints"), expect(clippy::unused_async, reason = "not with the feature"))]
-pub async fn reach_async(place: Place) {
+pub async fn reach_async(place: Failpoint) {
     #[cfg(feature = "failpoints")]
     settings::act_async(place).await;
     let _ = place;
@@ -83,7 +83,7 @@ pub async fn reach_async(place: Place) {
 /// # Errors
 /// If it is set to return an error.
 #[inline]
-pub fn try_reach(place: Place) -> io::Result<()> {
+pub fn try_reach(place: Failpoint) -> io::Result<()> {
     #[cfg(feature = "failpoints")]
     settings::act(place)?;
     let _ = place;

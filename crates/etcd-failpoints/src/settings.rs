@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use parking_lot::{Mutex, RwLock};
 
-use crate::Place;
+use crate::Failpoint;
 use crate::terms::{self, Action, Term};
 
 /// One setting for each place. Counts and percentages are kept by the crate `fail`, under the same names.
-static SETTINGS: [RwLock<Option<Setting>>; Place::ALL.len()] =
-    [const { RwLock::new(None) }; Place::ALL.len()];
+static SETTINGS: [RwLock<Option<Setting>>; Failpoint::ALL.len()] =
+    [const { RwLock::new(None) }; Failpoint::ALL.len()];
 
 /// Held while the process must not end, because a test waits for a response.
 pub(crate) static RESPONDING: Mutex<()> = Mutex::new(());
@@ -44,13 +44,13 @@ pub(crate) fn set(name: &str, text: &str) -> Result<(), String> {
     apply(place, text, terms)
 }
 
-fn check<'a>(name: &str, text: &'a str) -> Result<(Place, &'a str, Vec<Term>), String> {
-    let place = Place::named(name).ok_or_else(|| format!("there is no failpoint {name:?}"))?;
+fn check<'a>(name: &str, text: &'a str) -> Result<(Failpoint, &'a str, Vec<Term>), String> {
+    let place = Failpoint::named(name).ok_or_else(|| format!("there is no failpoint {name:?}"))?;
     let terms = terms::parse(text).ok_or_else(|| format!("cannot read the terms {text:?} of {name}"))?;
     Ok((place, text, terms))
 }
 
-fn apply(place: Place, text: &str, terms: Vec<Term>) -> Result<(), String> {
+fn apply(place: Failpoint, text: &str, terms: Vec<Term>) -> Result<(), String> {
     let mut setting = SETTINGS[place as usize].write();
     // `fail` chooses a term, and returns its number.
     let numbered = terms.iter().enumerate().map(|(number, term)| {
@@ -65,7 +65,7 @@ fn apply(place: Place, text: &str, terms: Vec<Term>) -> Result<(), String> {
 
 /// Removes the setting of a place. Returns whether there was one.
 pub(crate) fn clear(name: &str) -> Result<bool, Unknown> {
-    let place = Place::named(name).ok_or(Unknown)?;
+    let place = Failpoint::named(name).ok_or(Unknown)?;
     let mut setting = SETTINGS[place as usize].write();
     fail::remove(place.name());
     Ok(setting.take().is_some())
@@ -73,13 +73,13 @@ pub(crate) fn clear(name: &str) -> Result<bool, Unknown> {
 
 /// Returns the terms of a place, and how many actions it has begun; `None` if it is not set.
 pub(crate) fn status(name: &str) -> Result<Option<(String, usize)>, Unknown> {
-    let place = Place::named(name).ok_or(Unknown)?;
+    let place = Failpoint::named(name).ok_or(Unknown)?;
     let setting = SETTINGS[place as usize].read();
     Ok(setting.as_ref().map(|setting| (setting.text.clone(), setting.begun.load(Ordering::Relaxed))))
 }
 
 /// Does the first action of `place` that applies now.
-pub(crate) fn act(place: Place) -> io::Result<()> {
+pub(crate) fn act(place: Failpoint) -> io::Result<()> {
     if let Some(time) = begin(place)? {
         thread::sleep(time);
     }
@@ -87,14 +87,14 @@ pub(crate) fn act(place: Place) -> io::Result<()> {
 }
 
 /// Like [`act`], but sleeps without blocking the thread.
-pub(crate) async fn act_async(place: Place) {
+pub(crate) async fn act_async(place: Failpoint) {
     if let Ok(Some(time)) = begin(place) {
         tokio::time::sleep(time).await;
     }
 }
 
 /// Does the first action that applies now, except that the caller must sleep for the returned time.
-fn begin(place: Place) -> io::Result<Option<Duration>> {
+fn begin(place: Failpoint) -> io::Result<Option<Duration>> {
     match next_action(place) {
         None | Some(Action::Off) => {}
         Some(Action::Sleep(time)) => return Ok(Some(time)),
@@ -112,7 +112,7 @@ fn begin(place: Place) -> io::Result<Option<Duration>> {
     Ok(None)
 }
 
-fn next_action(place: Place) -> Option<Action> {
+fn next_action(place: Failpoint) -> Option<Action> {
     let setting = SETTINGS[place as usize].read();
     let setting = setting.as_ref()?;
     let action = setting.actions.get(chosen_term(place)?)?.clone();
@@ -120,7 +120,7 @@ fn next_action(place: Place) -> Option<Action> {
     Some(action)
 }
 
-fn chosen_term(place: Place) -> Option<usize> {
+fn chosen_term(place: Failpoint) -> Option<usize> {
     fail::fail_point!(place.name(), |number| number?.parse().ok());
     None
 }

@@ -3,7 +3,7 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use crate::terms::{Action, Term, parse};
-use crate::{Place, reach, settings, try_reach};
+use crate::{Failpoint, reach, settings, try_reach};
 
 #[test]
 fn terms_are_read_as_gofail_writes_them() {
@@ -41,7 +41,7 @@ fn terms_are_read_as_gofail_writes_them() {
 
 #[test]
 fn a_place_does_the_first_term_that_applies() {
-    let place = Place::WalBeforeSync;
+    let place = Failpoint::WalBeforeSync;
     assert!(try_reach(place).is_ok(), "not set");
     settings::set(place.name(), r#"1*off->2*return("disk gone")->0%panic"#).unwrap();
     let errors: Vec<_> = (0..5).map(|_| try_reach(place).err().map(|error| error.to_string())).collect();
@@ -54,7 +54,7 @@ fn a_place_does_the_first_term_that_applies() {
 
 #[test]
 fn a_place_sleeps_and_goes_on() {
-    let place = Place::BeforeCommit;
+    let place = Failpoint::BeforeCommit;
     settings::set(place.name(), r#"1*sleep("30ms")"#).unwrap();
     let begun = Instant::now();
     reach(place);
@@ -67,8 +67,8 @@ fn a_place_sleeps_and_goes_on() {
 
 #[test]
 fn a_list_is_set_as_a_whole_or_not_at_all() {
-    let status = |place: Place| settings::status(place.name()).ok().flatten().map(|(terms, _)| terms);
-    let (one, two) = (Place::DefragBeforeCopy, Place::DefragBeforeRename);
+    let status = |place: Failpoint| settings::status(place.name()).ok().flatten().map(|(terms, _)| terms);
+    let (one, two) = (Failpoint::DefragBeforeCopy, Failpoint::DefragBeforeRename);
     for wrong in ["defragBeforeCopy=panic;missing=panic", "defragBeforeCopy=panic;defragBeforeRename"] {
         assert!(settings::set_all(wrong).is_err(), "{wrong}");
         assert_eq!(status(one), None);
@@ -99,12 +99,12 @@ fn the_port_answers_as_gofail_does() {
     assert_eq!(ask("GET", "/beforePublishing/count", "").0, 500);
     assert_eq!(ask("DELETE", "/beforePublishing", "").0, 400);
     assert_eq!(ask("PUT", "/beforePublishing", "2*off"), done);
-    reach(Place::BeforePublishing);
+    reach(Failpoint::BeforePublishing);
     assert_eq!(ask("GET", "/beforePublishing", ""), ok("2*off\n"));
     assert_eq!(ask("GET", "/beforePublishing/count", ""), ok("1"));
     assert_eq!(ask("PUT", "/failpoints", "beforePublishing=off;beforeSyncWatchers=sleep(1)"), done);
     let (status, list) = ask("GET", "/", "");
-    assert_eq!((status, list.lines().count()), (200, Place::ALL.len()));
+    assert_eq!((status, list.lines().count()), (200, Failpoint::ALL.len()));
     for line in ["beforePublishing=off", "beforeSyncWatchers=sleep(1)", "walAfterSync="] {
         assert!(list.lines().any(|listed| listed == line), "{line} is not in\n{list}");
     }

@@ -21,7 +21,7 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::layer::Layer;
+use crate::layer::IoLayer;
 use filter::Filter;
 
 /// Replaces invalid `:authority` headers of an HTTP/2 connection. It must see the connection from the first
@@ -80,7 +80,7 @@ impl Rewriting {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for AuthorityRewriter {
+impl<S: AsyncRead + AsyncWrite + Unpin> IoLayer<S> for AuthorityRewriter {
     fn poll_read(
         &mut self,
         stream: &mut S,

@@ -14,16 +14,16 @@ use tokio::time::timeout;
 use tokio_util::either::Either;
 use tracing::debug;
 
+use crate::backpressure::Backpressure;
 use crate::client::{Client, Remote};
 use crate::drain::Drain;
-use crate::layer::{Layered, WriteTimeout, WriteTurns};
+use crate::layer::{Layered, WriteTimeout, YieldingWriter};
 use crate::listener::Detached;
 use crate::options::Options;
 use crate::protocol::{Protocol, detect};
 use crate::service::Service;
 use crate::slots::Slot;
 use crate::tls;
-use crate::unread::Unread;
 use crate::upgrade::Upgrades;
 
 /// The state that all connections of a port share.
@@ -48,7 +48,7 @@ pub(crate) struct Connection<S> {
     pub(crate) remote: Remote,
     pub(crate) slot: Slot,
     pub(crate) port: Arc<Port<S>>,
-    pub(crate) unread: Arc<Unread>,
+    pub(crate) unread: Arc<Backpressure>,
 }
 
 impl<S: Service> Connection<S> {
@@ -87,7 +87,7 @@ impl<S: Service> Connection<S> {
         let upgrades = client.upgrades.clone();
         let _ended = upgrades.end_on_drop();
         let stream = Layered::new(stream, WriteTimeout::new(port.options.write_timeout));
-        let stream = Layered::new(stream, WriteTurns::default());
+        let stream = Layered::new(stream, YieldingWriter::default());
         let shared_slot = self.slot.shared_slot();
         let Some(http2) = &port.options.http2 else {
             port.finish(port.http1(client, stream, shared_slot, self.unread)).await?;

@@ -1,11 +1,11 @@
 //! Layers between the HTTP library and the socket.
 //!
-//! Each layer has one purpose. It implements the methods of [`Layer`] that it needs; [`Layered`] applies it
+//! Each layer has one purpose. It implements the methods of [`IoLayer`] that it needs; [`Layered`] applies it
 //! to a stream.
 
-mod joined_writes;
+mod write_coalescer;
 mod write_timeout;
-mod write_turns;
+mod yielding_writer;
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -13,12 +13,12 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-pub(crate) use joined_writes::JoinedWrites;
+pub(crate) use write_coalescer::WriteCoalescer;
 pub use write_timeout::WriteTimeout;
-pub(crate) use write_turns::WriteTurns;
+pub(crate) use yielding_writer::YieldingWriter;
 
 /// A layer of a connection. The default methods only forward to the stream.
-pub trait Layer<S: AsyncRead + AsyncWrite + Unpin>: Unpin {
+pub trait IoLayer<S: AsyncRead + AsyncWrite + Unpin>: Unpin {
     /// Reads from `stream`.
     fn poll_read(
         &mut self,
@@ -69,7 +69,7 @@ impl<S, L> Layered<S, L> {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin, L: Layer<S>> AsyncRead for Layered<S, L> {
+impl<S: AsyncRead + AsyncWrite + Unpin, L: IoLayer<S>> AsyncRead for Layered<S, L> {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -80,7 +80,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin, L: Layer<S>> AsyncRead for Layered<S, L>
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin, L: Layer<S>> AsyncWrite for Layered<S, L> {
+impl<S: AsyncRead + AsyncWrite + Unpin, L: IoLayer<S>> AsyncWrite for Layered<S, L> {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         self.poll_write_vectored(context, &[IoSlice::new(bytes)])
     }

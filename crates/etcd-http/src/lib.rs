@@ -33,20 +33,20 @@ mod serve;
 mod service;
 
 mod client;
+mod cpu_bound;
 mod encoding;
 mod listener;
-mod long_work;
 mod priority;
 mod wake_ups;
 mod workers;
 
+mod backpressure;
 mod connection;
 mod drain;
 mod fair_limit;
 mod slots;
 mod streams;
 mod tls;
-mod unread;
 mod upgrade;
 
 pub mod layer;
@@ -57,17 +57,17 @@ mod host;
 mod pings;
 mod protocol;
 
+pub use backpressure::{SlowClient, has_capacity, wait_for_capacity};
 pub use client::{Client, Remote};
+pub use cpu_bound::run_cpu_bound;
 pub use encoding::Encoding;
 pub use fair_limit::{FairLimit, Full, Share, User, network};
 pub use listener::Listener;
-pub use long_work::long_work;
 pub use options::{Http2Options, Options, WhenFull};
 pub use priority::lower_priority;
 pub use serve::serve;
 pub use service::{Routes, Service};
 pub use streams::reset_with;
-pub use unread::{SlowClient, has_room, room};
 pub use upgrade::{Upgrade, Upgrades};
 pub use wake_ups::{StreamWaker, in_batch};
 pub use workers::{StartError, Workers};

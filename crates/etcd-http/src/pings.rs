@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::frame::{DATA, HEADERS, PREFACE};
-use crate::layer::Layer;
+use crate::layer::IoLayer;
 use frames::FrameTracker;
 use goaway::GoAway;
 use rule::Rule;
@@ -102,7 +102,7 @@ impl PingState {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for PingLimiter {
+impl<S: AsyncRead + AsyncWrite + Unpin> IoLayer<S> for PingLimiter {
     fn poll_read(
         &mut self,
         stream: &mut S,

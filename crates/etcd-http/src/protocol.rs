@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 
 use crate::frame::PREFACE;
-use crate::layer::{Layer, Layered};
+use crate::layer::{IoLayer, Layered};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Protocol {
@@ -49,7 +49,7 @@ pub(crate) struct Rewound {
     to: usize,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for Rewound {
+impl<S: AsyncRead + AsyncWrite + Unpin> IoLayer<S> for Rewound {
     fn poll_read(
         &mut self,
         stream: &mut S,

@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
 
+use crate::backpressure::Backpressure;
 use crate::client::Remote;
 use crate::connection::{Connection, DrainOnDrop, Port};
 use crate::drain::Drain;
@@ -17,7 +18,6 @@ use crate::options::Options;
 use crate::service::Service;
 use crate::slots::{Slot, Slots};
 use crate::streams::Resettable;
-use crate::unread::Unread;
 use crate::workers::Workers;
 
 /// If the limit of unread responses is reached, a client that has read nothing for this time can lose its
@@ -45,7 +45,7 @@ pub async fn serve<S: Service>(
     while let Some((socket, remote, slot)) = next(&listener, &slots, &drain).await {
         match Detached::new(socket, port.options.write_timeout) {
             Ok(socket) => {
-                let unread = Arc::new(Unread::new(&unread, remote));
+                let unread = Arc::new(Backpressure::new(&unread, remote));
                 let connection =
                     Connection { socket, remote, slot, port: Arc::clone(&port), unread: Arc::clone(&unread) };
                 workers.spawn(connections.track_future(Resettable::new(connection.run(), unread)));

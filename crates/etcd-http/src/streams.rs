@@ -15,7 +15,7 @@ use hyper::rt::Executor;
 use pin_project_lite::pin_project;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
-use crate::unread::{self, Unread};
+use crate::backpressure::{self, Backpressure};
 
 thread_local! {
     /// The token that the currently running task has passed to [`reset_with`].
@@ -30,7 +30,7 @@ pub fn reset_with(token: CancellationToken) {
 
 /// Spawns the tasks of the HTTP/2 streams of one connection.
 #[derive(Clone)]
-pub(crate) struct Streams(pub(crate) Arc<Unread>);
+pub(crate) struct Streams(pub(crate) Arc<Backpressure>);
 
 impl<F> Executor<F> for Streams
 where
@@ -49,12 +49,12 @@ pin_project! {
         // Boxed because most streams have none.
         reset: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
         // The connection of the task. `None` while the task is running.
-        unread: Option<Arc<Unread>>,
+        unread: Option<Arc<Backpressure>>,
     }
 }
 
 impl<F> Resettable<F> {
-    pub(crate) fn new(task: F, unread: Arc<Unread>) -> Self {
+    pub(crate) fn new(task: F, unread: Arc<Backpressure>) -> Self {
         Self { task, reset: None, unread: Some(unread) }
     }
 }
@@ -70,9 +70,9 @@ impl<F: Future<Output = ()>> Future for Resettable<F> {
             return Poll::Ready(());
         }
         ASKED.set(None);
-        unread::swap(this.unread);
+        backpressure::swap(this.unread);
         let polled = this.task.poll(context);
-        unread::swap(this.unread);
+        backpressure::swap(this.unread);
         if polled.is_ready() {
             return Poll::Ready(());
         }
@@ -92,7 +92,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_task_is_dropped_when_its_token_is_cancelled() {
-        let unread = Arc::new(Unread::new(&FairLimit::new(1, std::time::Duration::ZERO), Remote::Unix));
+        let unread = Arc::new(Backpressure::new(&FairLimit::new(1, std::time::Duration::ZERO), Remote::Unix));
         for is_late in [true, false] {
             let token = CancellationToken::new();
             if !is_late {

@@ -4,7 +4,7 @@ use std::ops::{Bound, ControlFlow};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_storage::{Batch, Bucket};
 use tracing::{info, warn};
 
@@ -139,9 +139,9 @@ fn remove_rows(inner: &Inner, job: &Job, dropped: &[Change], any_kept: bool) -> 
         let read = inner.storage.range(Bucket::KEY, start, Bound::Excluded(&end), visit);
         read.map_err(|error| Stopped::Read(error.into()))?;
         reach(if is_complete {
-            Place::CompactBeforeSetFinishedCompact
+            Failpoint::CompactBeforeSetFinishedCompact
         } else {
-            Place::CompactBeforeCommitBatch
+            Failpoint::CompactBeforeCommitBatch
         });
         if is_complete {
             batch.put(Bucket::META, FINISHED, compaction_row(job.revision));
@@ -149,9 +149,9 @@ fn remove_rows(inner: &Inner, job: &Job, dropped: &[Change], any_kept: bool) -> 
         inner.storage.write(batch).map_err(Stopped::Write)?;
         inner.counters.times.rows_pause.observe(begun.elapsed());
         reach(if is_complete {
-            Place::CompactAfterSetFinishedCompact
+            Failpoint::CompactAfterSetFinishedCompact
         } else {
-            Place::CompactAfterCommitBatch
+            Failpoint::CompactAfterCommitBatch
         });
         if is_complete {
             inner.queue.finish(job.revision);

@@ -14,7 +14,7 @@
 //! - A read at a revision always sees the whole revision, even during a compaction: rows are removed after
 //!   the readers have finished.
 //! - The writer only reads what affects the result of an operation. The other rows of a response are read
-//!   later by its caller ([`Unread`]).
+//!   later by its caller ([`LazyResponse`]).
 //! - The rows are identical to the rows of Go's etcd, and so is [`Store::hash_kv`].
 //!
 //! This crate does not manage leases, permissions or members. A lease is only a number in a key's pair, and
@@ -53,6 +53,7 @@ mod hash_rows;
 mod history;
 mod index;
 mod key_index;
+mod lazy_response;
 mod listener;
 mod pins;
 mod queue;
@@ -64,7 +65,6 @@ mod selection;
 mod stats;
 mod store;
 mod txn;
-mod unread;
 mod view;
 mod write;
 
@@ -78,10 +78,10 @@ pub use error::{CommitError, CompactError, OpenError, RangeError, WriteError};
 pub use hash::HashKv;
 pub use hash_rows::{VisitRow, hash_rows};
 pub use history::{History, HistoryLimit};
+pub use lazy_response::LazyResponse;
 pub use listener::Listener;
 pub use reader::{Progress, RangeEnd, RangeReader};
 pub use stats::{CompactionTimes, Stats};
 pub use store::{Options, Store};
 pub use txn::is_read_only;
-pub use unread::Unread;
 pub use write::{Committed, WriteTxn, Writer};

@@ -4,11 +4,11 @@ mod compaction;
 mod damage;
 mod history;
 mod key_index;
+mod lazy_response;
 mod model;
 mod range;
 mod reader;
 mod txn;
-mod unread;
 mod work;
 
 use std::path::Path;

@@ -9,12 +9,12 @@ use etcd_proto::etcdserverpb::{
 };
 
 use crate::compare::holds;
+use crate::lazy_response::{PendingReads, fill_txn, range_to_read};
 use crate::pins::Pin;
 use crate::range::header;
 use crate::revision::Revision;
-use crate::unread::{PendingReads, fill_txn, range_to_read};
 use crate::view::View;
-use crate::{Budget, RangeError, Store, Unread, WriteError};
+use crate::{Budget, LazyResponse, RangeError, Store, WriteError};
 
 /// Returns whether a transaction is read-only, so that [`crate::Store::read_txn`] can run it without a log
 /// entry.
@@ -42,7 +42,7 @@ impl Store {
         &self,
         request: &TxnRequest,
         budget: &mut Budget<'_>,
-    ) -> Result<Unread<TxnResponse>, RangeError> {
+    ) -> Result<LazyResponse<TxnResponse>, RangeError> {
         self.read(&all_keys(), |view| {
             // Later compactions wait for these revisions.
             let _pins: Vec<Pin<'_>> =

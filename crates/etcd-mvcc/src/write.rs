@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::response_op::Response;
 use etcd_proto::etcdserverpb::{
@@ -18,13 +18,13 @@ use crate::compare::holds;
 use crate::compares::ComparedRanges;
 use crate::deleted_ranges::DeletedRanges;
 use crate::index::Span;
+use crate::lazy_response::{
+    LazyResponse, PendingReads, fill_delete, fill_put, fill_txn, previous_of_delete, previous_of_put,
+};
 use crate::range::header;
 use crate::restore::{SCHEDULED, compaction_row};
 use crate::revision::{Change, Revision};
 use crate::store::Inner;
-use crate::unread::{
-    PendingReads, Unread, fill_delete, fill_put, fill_txn, previous_of_delete, previous_of_put,
-};
 use crate::view::View;
 use crate::{Budget, CommitError, CompactError, Compaction, Store, WriteError, stats, txn};
 
@@ -36,7 +36,7 @@ pub struct Writer {
 /// The changes of a log entry. Its own operations see them immediately. Others see them after the commit.
 ///
 /// It only reads rows that affect what is written. The other rows of a response are read after the commit, by
-/// the caller: see [`Unread`].
+/// the caller: see [`LazyResponse`].
 ///
 /// If it is dropped without a commit, all changes are undone.
 pub struct WriteTxn<'a> {
@@ -91,14 +91,14 @@ impl WriteTxn<'_> {
     /// # Errors
     /// [`WriteError::KeyNotFound`] if the old value or lease should be kept, but the key does not exist.
     /// Nothing changes then.
-    pub fn put(&mut self, request: &PutRequest) -> Result<Unread<PutResponse>, WriteError> {
+    pub fn put(&mut self, request: &PutRequest) -> Result<LazyResponse<PutResponse>, WriteError> {
         let mut pending_reads = PendingReads::default();
         let answer = self.run_put(request, &mut pending_reads)?;
         Ok(pending_reads.finish(answer, fill_put, self.store))
     }
 
     /// Deletes the keys of a range. The response contains their number.
-    pub fn delete_range(&mut self, request: &DeleteRangeRequest) -> Unread<DeleteRangeResponse> {
+    pub fn delete_range(&mut self, request: &DeleteRangeRequest) -> LazyResponse<DeleteRangeResponse> {
         let mut pending_reads = PendingReads::default();
         let answer = self.run_delete_range(request, &mut pending_reads);
         pending_reads.finish(answer, fill_delete, self.store)
@@ -116,7 +116,7 @@ impl WriteTxn<'_> {
         &mut self,
         request: &TxnRequest,
         has_lease: &dyn Fn(i64) -> bool,
-    ) -> Result<Unread<TxnResponse>, WriteError> {
+    ) -> Result<LazyResponse<TxnResponse>, WriteError> {
         let mut path = txn::Path::new();
         let view = self.view();
         let ranges = ComparedRanges::read(&view, request)?;
@@ -162,7 +162,7 @@ impl WriteTxn<'_> {
         }
         let compaction = Compaction::new(revision);
         self.batch.put(Bucket::META, SCHEDULED, compaction_row(revision));
-        reach(Place::CompactBeforeCommitScheduledCompact);
+        reach(Failpoint::CompactBeforeCommitScheduledCompact);
         self.compaction = Some(compaction.clone());
         Ok(compaction)
     }
@@ -201,7 +201,7 @@ impl WriteTxn<'_> {
             }
         }
         if let Some(compaction) = self.compaction.take() {
-            reach(Place::CompactAfterCommitScheduledCompact);
+            reach(Failpoint::CompactAfterCommitScheduledCompact);
             inner.compacted.store(compaction.revision(), Ordering::SeqCst);
             inner.queue.push(compaction);
         }

@@ -1,22 +1,22 @@
 //! Authentication of callers, and their permissions.
 
 mod accounts;
+mod fair_queue;
 mod login;
 mod tokens;
-mod turns;
 
 use std::sync::Arc;
 
 use etcd_api::{Access, Caller, Error};
 use etcd_apply::{AuthEvent, AuthState};
-use etcd_auth::{Accounts, AuthError, Identity};
+use etcd_auth::{AuthError, AuthStore, Identity};
 
 pub use tokens::TokenError;
 pub use tokens::Tokens;
 
 use crate::replica::ServerReplica;
+use fair_queue::FairQueue;
 use tokio::sync::watch;
-use turns::Turns;
 
 /// The maximum number of passwords that are hashed or compared at the same time. Each uses a core for tens of
 /// milliseconds.
@@ -32,14 +32,14 @@ pub(crate) struct Authenticator {
     bcrypt_cost: u32,
     /// Whether the common name of a verified client certificate is used as the user name: `--client-cert-auth`.
     uses_common_names: bool,
-    passwords: Turns,
+    passwords: FairQueue,
     /// The auth revision, or 0 while authentication is disabled.
     revision: watch::Sender<u64>,
 }
 
 impl Authenticator {
     pub(crate) fn new(state: AuthState, tokens: Tokens, bcrypt_cost: u32, uses_common_names: bool) -> Self {
-        let passwords = Turns::new(PASSWORDS_AT_ONCE, PASSWORDS_WAITING);
+        let passwords = FairQueue::new(PASSWORDS_AT_ONCE, PASSWORDS_WAITING);
         let revision = watch::Sender::new(revision(&state));
         Self { state, tokens, bcrypt_cost, uses_common_names, passwords, revision }
     }
@@ -101,7 +101,7 @@ impl ServerReplica {
     pub(crate) async fn check(
         &self,
         caller: &Caller,
-        check: impl FnOnce(&Accounts, &Identity) -> Result<(), AuthError> + Send,
+        check: impl FnOnce(&AuthStore, &Identity) -> Result<(), AuthError> + Send,
     ) -> Result<Option<Identity>, Error> {
         if !self.authenticator().state.is_enabled() {
             return Ok(None);
@@ -115,7 +115,7 @@ impl ServerReplica {
     pub(crate) fn check_now(
         &self,
         caller: &Caller,
-        check: impl FnOnce(&Accounts, &Identity) -> Result<(), AuthError>,
+        check: impl FnOnce(&AuthStore, &Identity) -> Result<(), AuthError>,
     ) -> Result<(), Error> {
         if !self.authenticator().state.is_enabled() {
             return Ok(());
@@ -126,7 +126,7 @@ impl ServerReplica {
     fn check_for(
         &self,
         who: Option<&Identity>,
-        check: impl FnOnce(&Accounts, &Identity) -> Result<(), AuthError>,
+        check: impl FnOnce(&AuthStore, &Identity) -> Result<(), AuthError>,
     ) -> Result<(), Error> {
         let anonymous = Identity::new("", 0);
         check(&self.authenticator().state.get(), who.unwrap_or(&anonymous)).map_err(auth_error)
@@ -154,7 +154,7 @@ impl ServerReplica {
                 Some(_) => Ok(()),
                 None => Err(Error::UserEmpty),
             },
-            Access::Admin => self.check(caller, Accounts::may_administer).await.map(drop),
+            Access::Admin => self.check(caller, AuthStore::may_administer).await.map(drop),
             Access::Open | Access::ByRequest => Ok(()),
         }
     }

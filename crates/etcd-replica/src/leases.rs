@@ -10,10 +10,10 @@ mod permit;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use etcd_api::{Caller, Delays, Error, Wait};
+use etcd_api::{Caller, Error, RequestTimings, Wait};
 use etcd_apply::{Request, Response};
 use etcd_consensus::Role;
-use etcd_failpoints::{Place, reach_async};
+use etcd_failpoints::{Failpoint, reach_async};
 use etcd_lease::{LeaseId, RenewError, Renewed};
 use etcd_proto::etcdserverpb::{
     LeaseCheckpoint, LeaseCheckpointRequest, LeaseGrantRequest, LeaseGrantResponse, LeaseRevokeRequest,
@@ -96,7 +96,7 @@ impl ServerReplica {
             loop {
                 let outcome = match self.leader() {
                     Leader::Here => {
-                        match self.time_to_live_here(id, Place::BeforeLookupWhenLeaseTimeToLive).await {
+                        match self.time_to_live_here(id, Failpoint::BeforeLookupWhenLeaseTimeToLive).await {
                             Err(Refusal::NotPrimary) => return Err(Error::LeaderChanged),
                             outcome => outcome,
                         }
@@ -117,7 +117,7 @@ impl ServerReplica {
         // calls.
         let found = Box::pin(self.within_request_time(ask)).await;
         if matches!(found, Ok(_) | Err(Error::LeaseNotFound)) {
-            Delays { confirm: began.elapsed().into(), ..Delays::default() }.report();
+            RequestTimings { confirm: began.elapsed().into(), ..RequestTimings::default() }.report();
         }
         found
     }
@@ -150,7 +150,7 @@ impl ServerReplica {
         if !leases.options.fast_keep_alive || self.leader_term().is_none() || !self.0.raft.is_ticking() {
             return None;
         }
-        reach_async(Place::BeforeCheckpointInLeaseRenew).await;
+        reach_async(Failpoint::BeforeCheckpointInLeaseRenew).await;
         let renewed = leases.lessor.lock().renew(LeaseId::new(id), leases.now());
         match renewed {
             Ok(Renewed { ttl, has_checkpoint: false }) => {
@@ -168,7 +168,7 @@ impl ServerReplica {
             // Registered before the lookup, so that no change is missed.
             let mut changed = std::pin::pin!(leases.changed.notified());
             changed.as_mut().enable();
-            reach_async(Place::BeforeCheckpointInLeaseRenew).await;
+            reach_async(Failpoint::BeforeCheckpointInLeaseRenew).await;
             if self.leader_term() != Some(term) {
                 return Err(Refusal::NotPrimary);
             }
@@ -190,7 +190,7 @@ impl ServerReplica {
     }
 
     /// Looks up a lease on the leader. `place` is the failpoint before the lookup.
-    async fn time_to_live_here(&self, id: i64, place: Place) -> Result<LeaseTimeToLiveResponse, Refusal> {
+    async fn time_to_live_here(&self, id: i64, place: Failpoint) -> Result<LeaseTimeToLiveResponse, Refusal> {
         self.caught_up().await?;
         reach_async(place).await;
         let leases = self.leases();

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use etcd_apply::{AuthEvent, ClusterState, Machine, MembershipChange, Observer, Outcome, Reconfigure};
 use etcd_consensus::{ApplyConfError, ApplyContext, StateMachine, Stop};
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_membership::{Member, MemberId};
 use etcd_proto::raftpb::{ConfChange, ConfState, Entry, SnapshotMetadata};
 use etcd_storage::Storage;
@@ -105,9 +105,9 @@ impl StateMachine for ReplicatedMachine {
         let index = snapshot.index;
         let received = etcd_snapshot::received_path(&self.observer.deps.snap_dir, index);
         self.observer.deps.installing.set(1);
-        reach(Place::ApplyBeforeOpenSnapshot);
+        reach(Failpoint::ApplyBeforeOpenSnapshot);
         self.storage.replace_with(&received).map_err(|error| stop(&error))?;
-        reach(Place::ApplyAfterOpenSnapshot);
+        reach(Failpoint::ApplyAfterOpenSnapshot);
         info!(incoming_snapshot_index = index, "applySnapshot: opened snapshot backend");
         self.machine.reload(index, &mut self.observer).map_err(|error| stop(&error))?;
         self.observer.deps.installing.set(0);

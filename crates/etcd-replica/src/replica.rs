@@ -18,7 +18,8 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use etcd_api::{
-    Answer, Caller, Delays, Error, KeyspaceHash, MemberView, RangeCursor, Replica, ReplicaStatus, Wait,
+    Answer, Caller, Error, KeyspaceHash, MemberView, RangeCursor, Replica, ReplicaStatus, RequestTimings,
+    Wait,
 };
 use etcd_apply::{
     AlarmState, ClusterState, DowngradeState, Request, Response, has_ranges, leaves_out_ranges,
@@ -49,7 +50,7 @@ use crate::engine::metrics::HashTimes;
 use crate::leases::LeaseDeps;
 use crate::membership::metrics::Promotions;
 use crate::peers::node::Mismatch;
-use crate::replica::answers::{Rows, room};
+use crate::replica::answers::{Rows, wait_for_capacity};
 use crate::replica::cursor::Cursor;
 use crate::replica::errors::{range_error, submit_error, unexpected};
 use crate::replica::ranges::is_serializable;
@@ -170,12 +171,14 @@ impl ServerReplica {
             let began = Instant::now();
             Wait::ReadIndex.begin();
             match timeout(self.0.options.request_timeout, in_batch(self.0.raft.read_index())).await {
-                Ok(Ok(_index)) => Delays { confirm: began.elapsed().into(), ..Delays::default() }.report(),
+                Ok(Ok(_index)) => {
+                    RequestTimings { confirm: began.elapsed().into(), ..RequestTimings::default() }.report()
+                }
                 Ok(Err(error)) => return Err(submit_error(error)),
                 Err(_elapsed) => return Err(Error::Timeout),
             }
         }
-        room().await
+        wait_for_capacity().await
     }
 
     async fn read_txn(&self, caller: &Caller, request: TxnRequest) -> Result<Answer<TxnResponse>, Error> {
@@ -257,7 +260,7 @@ impl Replica for ServerReplica {
             // The response contains at most one row.
             Response::Put(mut answer) => {
                 if answer.has_reads() {
-                    room().await.map_err(Error::after_a_change)?;
+                    wait_for_capacity().await.map_err(Error::after_a_change)?;
                 }
                 answer.read(&mut Budget::unlimited()).map_err(|error| range_error(error).after_a_change())
             }

@@ -11,8 +11,8 @@ use std::fmt::Write as _;
 
 use etcd_config::{Config, Failure, Inspection, Setting, Source, flags, help};
 
+use crate::bootstrap::probe::check_initial_cluster;
 use crate::disk::{conversion, log};
-use crate::origin::probe::check_initial_cluster;
 use crate::process;
 use crate::settings::Settings;
 use crate::start_error::StartError;
@@ -91,7 +91,7 @@ async fn report(mut inspection: Inspection) -> Report {
 async fn start_mistakes(config: &Config, settings: &Settings, is_first_start: bool) -> Vec<StartError> {
     let mut mistakes = Vec::new();
     if is_first_start {
-        mistakes.extend(check_initial_cluster(&settings.origin).await);
+        mistakes.extend(check_initial_cluster(&settings.bootstrap).await);
     }
     mistakes.extend(config.check_listeners().err().map(StartError::from));
     let tokens = settings.tokens.load();

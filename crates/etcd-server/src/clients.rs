@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use etcd_api::{Api, Surface};
+use etcd_api::{Api, ServiceSet};
 use etcd_http::Workers;
 use etcd_replica::Engine;
 use etcd_telemetry::profiles;
@@ -23,7 +23,7 @@ const MAX_WORKERS: usize = 8;
 
 /// The open client ports and their threads, before the engine exists.
 pub(crate) struct ClientPorts {
-    ports: Vec<(Surface, ClientPort)>,
+    ports: Vec<(ServiceSet, ClientPort)>,
     tls: MemberTls,
     options: etcd_http::Options,
     workers: Workers,
@@ -38,7 +38,7 @@ impl ClientPorts {
     /// [`StartError`] if traces cannot be sent, or if a thread cannot be started.
     pub(crate) fn new(
         settings: &ClientSettings,
-        ports: Vec<(Surface, ClientPort)>,
+        ports: Vec<(ServiceSet, ClientPort)>,
         tls: MemberTls,
         descriptors: usize,
     ) -> Result<Self, StartError> {
@@ -92,9 +92,9 @@ impl Clients {
     /// Serves clients until [`Clients::stop`].
     pub(crate) fn serve(&mut self) {
         let acceptor = self.ports.tls.client_acceptor(self.ports.options.max_connections);
-        for (surface, ClientPort { listener, is_tls, is_plain, address, file }) in self.ports.ports.drain(..)
+        for (services, ClientPort { listener, is_tls, is_plain, address, file }) in self.ports.ports.drain(..)
         {
-            let (api, mut options) = (self.api.on(surface).into_service(), self.ports.options.clone());
+            let (api, mut options) = (self.api.on(services).into_service(), self.ports.options.clone());
             options.tls = acceptor.clone().filter(|_| is_tls);
             options.allows_plain = is_plain;
             let (workers, drain) = (self.ports.workers.clone(), self.drain.clone());
@@ -102,7 +102,7 @@ impl Clients {
                 etcd_http::serve(listener, api, options, &workers, drain).await;
                 drop(file);
             });
-            if surface == Surface::Metrics {
+            if services == ServiceSet::Metrics {
                 info!(address, "serving metrics");
                 continue;
             }

@@ -14,9 +14,9 @@ use etcd_replica::{Identity, Stored};
 use etcd_storage::Storage;
 use tracing::{info, warn};
 
+use crate::bootstrap::{self, BootstrapSource};
 use crate::disk::force_new_cluster::make_only_member;
 use crate::disk::log::{LogOpenError, OpenLog};
-use crate::origin::{self, Origin};
 use crate::settings::Settings;
 use crate::start_error::StartError;
 
@@ -40,12 +40,12 @@ pub(crate) struct DiskSettings {
 ///
 /// # Errors
 /// [`StartError`] if one of them cannot be used.
-pub(crate) async fn open(origin: Origin, settings: &Settings) -> Result<Stored, StartError> {
+pub(crate) async fn open(bootstrap: BootstrapSource, settings: &Settings) -> Result<Stored, StartError> {
     conversion::run(settings)?;
     settings.paths.prepare()?;
-    match origin {
-        Origin::Flags(initial) => create(settings, initial),
-        Origin::Log => reopen(settings).await,
+    match bootstrap {
+        BootstrapSource::Flags(initial) => create(settings, initial),
+        BootstrapSource::Log => reopen(settings).await,
     }
 }
 
@@ -76,7 +76,7 @@ async fn reopen(settings: &Settings) -> Result<Stored, StartError> {
         drop(log);
         log::discard(&paths.wal)?;
         drop((storage, machine));
-        return create(settings, origin::resolve(settings).await?);
+        return create(settings, bootstrap::resolve(settings).await?);
     }
     let cluster_id = ClusterId::new(log.metadata.cluster_id);
     cluster.name(cluster_id);

@@ -15,9 +15,9 @@ mod settings;
 mod start;
 mod start_error;
 
+mod bootstrap;
 mod clients;
 mod disk;
-mod origin;
 mod peers;
 mod ports;
 

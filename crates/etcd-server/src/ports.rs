@@ -1,6 +1,6 @@
 //! The ports of a member. They are opened before anything is written to disk.
 
-use etcd_api::Surface;
+use etcd_api::ServiceSet;
 use etcd_membership::Urls;
 use etcd_net::ListenOptions;
 
@@ -19,7 +19,7 @@ pub(crate) struct PortSettings {
 /// Open ports that are not served yet.
 pub(crate) struct Ports {
     pub(crate) peers: Vec<PeerPort>,
-    pub(crate) clients: Vec<(Surface, ClientPort)>,
+    pub(crate) clients: Vec<(ServiceSet, ClientPort)>,
 }
 
 impl Ports {
@@ -30,15 +30,15 @@ impl Ports {
     pub(crate) async fn bind(settings: &PortSettings) -> Result<Self, ListenError> {
         let peers = bind_peers(settings.peers.iter(), settings.sockets).await?;
         let has_http_ports = settings.http.iter().next().is_some();
-        let main = if has_http_ports { Surface::Grpc } else { Surface::All };
+        let main = if has_http_ports { ServiceSet::Grpc } else { ServiceSet::All };
         let mut clients = Vec::new();
-        for (surface, urls) in [
+        for (services, urls) in [
             (main, &settings.clients),
-            (Surface::Http, &settings.http),
-            (Surface::Metrics, &settings.metrics),
+            (ServiceSet::Http, &settings.http),
+            (ServiceSet::Metrics, &settings.metrics),
         ] {
             let opened = bind_clients(urls.iter(), settings.sockets).await?;
-            clients.extend(opened.into_iter().map(|port| (surface, port)));
+            clients.extend(opened.into_iter().map(|port| (services, port)));
         }
         Ok(Self { peers, clients })
     }

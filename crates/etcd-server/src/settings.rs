@@ -12,9 +12,9 @@ use std::time::Duration;
 use etcd_config::{AutoCompaction, Config};
 use etcd_replica::{CorruptionChecks, Retention, TaskOptions};
 
+use crate::bootstrap::BootstrapSettings;
 use crate::disk::DiskSettings;
 use crate::disk::data_dir::DataDir;
-use crate::origin::OriginSettings;
 use crate::peers::{PeerSettings, find_local_address};
 use crate::ports::PortSettings;
 use crate::tls::TlsSettings;
@@ -28,7 +28,7 @@ pub(crate) struct Settings {
     /// `--memory-mlock`
     pub(crate) lock_memory: bool,
     pub(crate) paths: DataDir,
-    pub(crate) origin: OriginSettings,
+    pub(crate) bootstrap: BootstrapSettings,
     pub(crate) tls: TlsSettings,
     pub(crate) ports: PortSettings,
     pub(crate) disk: DiskSettings,
@@ -165,7 +165,7 @@ impl Settings {
                 leases: engine::lease_rules(min_lease_ttl, has_gate("LeaseCheckpoint"), request_timeout),
             },
         };
-        let origin = OriginSettings {
+        let bootstrap = BootstrapSettings {
             name: name.clone(),
             peer_urls: initial_advertise_peer_urls.clone(),
             initial_cluster: initial_cluster.clone(),
@@ -259,7 +259,18 @@ impl Settings {
             tracing: tracing.clone(),
         };
         let paths = DataDir::locate(data_dir, wal_dir.as_deref());
-        Self { lock_memory: *memory_mlock, paths, origin, tls, ports, disk, peers, engine, tokens, clients }
+        Self {
+            lock_memory: *memory_mlock,
+            paths,
+            bootstrap,
+            tls,
+            ports,
+            disk,
+            peers,
+            engine,
+            tokens,
+            clients,
+        }
     }
 }
 

@@ -4,10 +4,10 @@ use etcd_config::Config;
 use etcd_replica::Engine;
 use prometheus_client::registry::Registry;
 
+use crate::bootstrap::BootstrapSource;
 use crate::clients::{ClientPorts, Clients};
 use crate::disk;
 use crate::member::Member;
-use crate::origin::Origin;
 use crate::peers::Peers;
 use crate::ports::Ports;
 use crate::process;
@@ -25,14 +25,14 @@ pub(crate) async fn start(config: &Config) -> Result<Member, StartError> {
     if settings.lock_memory {
         process::lock_memory()?;
     }
-    let origin = Origin::find(&settings).await?;
+    let bootstrap = BootstrapSource::find(&settings).await?;
     config.check_listeners()?;
     let tokens = settings.tokens.load()?;
-    let tls = MemberTls::load(&settings.tls, origin.is_first_start())?;
+    let tls = MemberTls::load(&settings.tls, bootstrap.is_first_start())?;
     let ports = Ports::bind(&settings.ports).await?;
     let client_ports = ClientPorts::new(&settings.clients, ports.clients, tls.clone(), descriptors)?;
 
-    let stored = disk::open(origin, &settings).await?;
+    let stored = disk::open(bootstrap, &settings).await?;
     let mut registry = Registry::default();
     let network = settings.peers.network(tls.peer());
     let engine = Engine::start(settings.engine, stored, network, tokens, &mut registry)?;

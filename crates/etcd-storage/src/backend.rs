@@ -13,7 +13,7 @@ use redb::backends::FileBackend;
 use redb::{BackendError, DatabaseError, StorageBackend};
 
 use crate::Faults;
-use crate::unwritten::{MAX_WRITE, Unwritten};
+use crate::dirty_pages::{DirtyPages, MAX_WRITE};
 
 /// Maximum number of bytes that wait for a sync. The Raft log is usually on the same disk: while a commit of 32 MB
 /// is synced at once, all writes of clients wait.
@@ -43,7 +43,7 @@ pub(crate) struct Backend {
     /// Locked while the file is changed. Readers do not need it.
     writer: Mutex<Writer>,
     /// Never locked during a system call. A part stays here until it is in the file.
-    unwritten: RwLock<Unwritten>,
+    unwritten: RwLock<DirtyPages>,
     faults: Option<Arc<dyn Faults>>,
 }
 
@@ -70,7 +70,7 @@ impl Backend {
     fn flush(&self, writer: &mut Writer) -> io::Result<()> {
         let unwritten = self.unwritten.read().clone();
         unwritten.write(|offset, data| self.write_now(writer, offset, data))?;
-        *self.unwritten.write() = Unwritten::default();
+        *self.unwritten.write() = DirtyPages::default();
         Ok(())
     }
 

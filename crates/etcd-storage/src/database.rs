@@ -7,7 +7,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use etcd_failpoints::{Place, reach, try_reach};
+use etcd_failpoints::{Failpoint, reach, try_reach};
 use redb::{
     Builder, Database, DatabaseError, ReadableTable, StorageError, Table, TableDefinition, WriteTransaction,
 };
@@ -176,9 +176,9 @@ fn prepare(database: &Database) -> Result<Meta, Cause> {
 
 /// Begins a transaction that is synced when it commits. After a crash, the file needs no long repair.
 pub(crate) fn begin(database: &Database) -> Result<WriteTransaction, redb::Error> {
-    reach(Place::BeforeStartDBTxn);
+    reach(Failpoint::BeforeStartDBTxn);
     let mut transaction = database.begin_write()?;
-    reach(Place::AfterStartDBTxn);
+    reach(Failpoint::AfterStartDBTxn);
     transaction.set_quick_repair(true);
     Ok(transaction)
 }
@@ -200,12 +200,12 @@ pub(crate) fn commit(
         }
     }
     meta.etcd_peak = meta.etcd_peak.max(meta.etcd_bytes);
-    reach(Place::CommitBeforePreCommitHook);
+    reach(Failpoint::CommitBeforePreCommitHook);
     meta.write(&mut transaction.open_table(META)?)?;
-    reach(Place::CommitAfterPreCommitHook);
-    try_reach(Place::BeforeCommit)?;
+    reach(Failpoint::CommitAfterPreCommitHook);
+    try_reach(Failpoint::BeforeCommit)?;
     transaction.commit()?;
-    reach(Place::AfterCommit);
+    reach(Failpoint::AfterCommit);
     Ok(meta)
 }
 

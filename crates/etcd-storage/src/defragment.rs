@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use etcd_failpoints::{Place, reach, try_reach};
+use etcd_failpoints::{Failpoint, reach, try_reach};
 use etcd_metrics::Histogram;
 use parking_lot::MutexGuard;
 use redb::Database;
@@ -122,8 +122,8 @@ pub(crate) fn remove_leftover(path: &Path) -> io::Result<()> {
 
 fn copy_database(shared: &Shared, path: &Path) -> Result<(), DefragmentError> {
     let copy = Copy::create(shared, path)?;
-    reach(Place::DefragBeforeCopy);
-    try_reach(Place::DefragdbFail).map_err(|error| failed(path, error.into()))?;
+    reach(Failpoint::DefragBeforeCopy);
+    try_reach(Failpoint::DefragdbFail).map_err(|error| failed(path, error.into()))?;
     let mut round = Round::begin(shared, None)?;
     let mut rounds = 1;
     loop {
@@ -200,7 +200,7 @@ impl Copy {
         remove_leftover(&shared.options.path).map_err(file_error)?;
         let mut open = OpenOptions::new();
         open.read(true).write(true).create_new(true).mode(0o600);
-        let opened = try_reach(Place::DefragOpenFileError).and_then(|()| open.open(path));
+        let opened = try_reach(Failpoint::DefragOpenFileError).and_then(|()| open.open(path));
         let file = opened.map_err(file_error)?;
         let database = database::with_file(path, &file, CACHE_BYTES, true, shared.options.faults.clone())?;
         Ok(Self { database, file, path: path.to_owned() })
@@ -365,9 +365,9 @@ fn replace_database(
     path: &Path,
 ) -> Result<(), DefragmentError> {
     let view = Arc::new(open_view(&new, path)?);
-    reach(Place::DefragBeforeRename);
+    reach(Failpoint::DefragBeforeRename);
     move_over(&new.file, path, &shared.options.path)
-        .map_err(|error| DefragmentError::Place(Box::new(error)))?;
+        .map_err(|error| DefragmentError::Failpoint(Box::new(error)))?;
     let old = shared.state.write().view.replace(view);
     shared.measure(&new);
     if let Some(old) = disk.replace(new) {

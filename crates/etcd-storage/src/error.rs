@@ -244,7 +244,7 @@ pub enum DefragmentError {
     Open(#[from] OpenError),
     /// The new file could not replace the old one.
     #[error("could not replace the old database")]
-    Place(#[source] Box<ReplaceError>),
+    Failpoint(#[source] Box<ReplaceError>),
     /// A received database replaced this one during the defragmentation.
     #[error("another database replaced this one during the defragmentation")]
     Replaced,

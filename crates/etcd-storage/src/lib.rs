@@ -36,6 +36,7 @@ mod builder;
 mod committer;
 mod database;
 mod defragment;
+mod dirty_pages;
 mod error;
 mod frame;
 mod journal;
@@ -46,7 +47,6 @@ mod shared;
 mod snapshot;
 mod storage;
 mod timing;
-mod unwritten;
 mod view;
 
 #[cfg(test)]

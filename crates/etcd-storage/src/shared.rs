@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_metrics::Histogram;
 use parking_lot::{Condvar, Mutex, RwLock};
 use redb::Database;
@@ -186,7 +186,7 @@ impl Shared {
             if batch.is_empty() && mark <= state.mark {
                 return Ok(());
             }
-            reach(Place::BeforeWritebackBuf);
+            reach(Failpoint::BeforeWritebackBuf);
             for op in batch.into_ops() {
                 state.active.apply(op);
             }
@@ -195,7 +195,7 @@ impl Shared {
             self.note_pending(&state);
             let is_due = self.is_due(&state.active);
             drop(state);
-            reach(Place::AfterWritebackBuf);
+            reach(Failpoint::AfterWritebackBuf);
             if !was_dirty || (is_due && !was_due) {
                 self.schedule(is_due);
             }

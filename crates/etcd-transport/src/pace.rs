@@ -12,14 +12,14 @@ const MAX_RATE: f64 = 32e6;
 const STEP: usize = 64 << 10;
 
 /// A reader or writer that pauses if it is faster than the maximum rate.
-pub(crate) struct Paced<T> {
+pub(crate) struct RateLimited<T> {
     inner: T,
     /// Bytes since the last pause, and the time at which it ended.
     bytes: usize,
     since: Instant,
 }
 
-impl<T> Paced<T> {
+impl<T> RateLimited<T> {
     pub(crate) fn new(inner: T) -> Self {
         Self { inner, bytes: 0, since: Instant::now() }
     }
@@ -37,7 +37,7 @@ impl<T> Paced<T> {
     }
 }
 
-impl<T: Write> Write for Paced<T> {
+impl<T: Write> Write for RateLimited<T> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.inner.write(bytes)?;
         self.passed(written);
@@ -49,7 +49,7 @@ impl<T: Write> Write for Paced<T> {
     }
 }
 
-impl<T: Read> Read for Paced<T> {
+impl<T: Read> Read for RateLimited<T> {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(bytes)?;
         self.passed(read);
@@ -81,11 +81,11 @@ mod tests {
 
     #[test]
     fn all_bytes_pass() {
-        let mut writer = Paced::new(Vec::new());
+        let mut writer = RateLimited::new(Vec::new());
         writer.write_all(&[7; STEP + 5]).unwrap();
         let written = writer.into_inner();
         let mut read = Vec::new();
-        Paced::new(written.as_slice()).read_to_end(&mut read).unwrap();
+        RateLimited::new(written.as_slice()).read_to_end(&mut read).unwrap();
         assert_eq!(read, vec![7; STEP + 5]);
     }
 }

@@ -3,7 +3,7 @@
 use etcd_proto::raftpb::{Entry, HardState};
 use etcd_proto::walpb;
 
-use crate::Damage;
+use crate::Corruption;
 
 /// The state of a log after its last record.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -31,45 +31,45 @@ pub(crate) enum Effect {
 
 impl Cursor {
     /// Checks and adds an entry. `before` is the term of the entry before it, if known.
-    pub(crate) fn entry(&mut self, entry: &Entry, before: Option<u64>) -> Result<Effect, Damage> {
+    pub(crate) fn entry(&mut self, entry: &Entry, before: Option<u64>) -> Result<Effect, Corruption> {
         if entry.index <= self.state.commit {
-            return Err(Damage::Committed);
+            return Err(Corruption::Committed);
         }
         let mut effect = Effect::None;
         if entry.index - 1 > self.last {
             match self.ahead {
                 Some((index, term)) if index == entry.index - 1 => effect = self.jump(index, term),
-                _ => return Err(Damage::Gap),
+                _ => return Err(Corruption::Gap),
             }
         }
         let follows = entry.index - 1 == self.last;
         let before = if follows { self.last_term } else { before.unwrap_or_default() };
         if entry.term < before.max(1) {
-            return Err(Damage::Term);
+            return Err(Corruption::Term);
         }
         self.last = entry.index;
         self.last_term = entry.term;
         Ok(effect)
     }
 
-    pub(crate) fn state(&mut self, state: HardState) -> Result<Effect, Damage> {
+    pub(crate) fn state(&mut self, state: HardState) -> Result<Effect, Corruption> {
         if state.term < self.state.term.max(1) {
-            return Err(Damage::Term);
+            return Err(Corruption::Term);
         }
         if state.commit < self.state.commit {
-            return Err(Damage::Commit);
+            return Err(Corruption::Commit);
         }
         self.state = state;
         Ok(self.jump_if_committed())
     }
 
     /// Checks and adds a snapshot mark. `term` is the term of the log's entry at the same index, if known.
-    pub(crate) fn mark(&mut self, mark: &walpb::Snapshot, term: Option<u64>) -> Result<Effect, Damage> {
+    pub(crate) fn mark(&mut self, mark: &walpb::Snapshot, term: Option<u64>) -> Result<Effect, Corruption> {
         let at_last = mark.index == self.last && self.last_term != 0;
         let term = term.or_else(|| at_last.then_some(self.last_term));
         if term.is_some_and(|term| term != mark.term) {
             if mark.index <= self.state.commit {
-                return Err(Damage::Term);
+                return Err(Corruption::Term);
             }
             // A received snapshot replaces entries that were never committed.
             (self.last, self.last_term) = (mark.index - 1, 0);
@@ -88,8 +88,8 @@ impl Cursor {
     }
 
     /// Checks that all committed entries are present. Between two records this need not be true.
-    pub(crate) fn finish(&self) -> Result<(), Damage> {
-        if self.state.commit > self.last { Err(Damage::Commit) } else { Ok(()) }
+    pub(crate) fn finish(&self) -> Result<(), Corruption> {
+        if self.state.commit > self.last { Err(Corruption::Commit) } else { Ok(()) }
     }
 
     fn jump_if_committed(&mut self) -> Effect {

@@ -21,7 +21,7 @@ use etcd_proto::walpb;
 use crate::encode::{kind, length_word};
 use crate::header::{Header, Parsed, varint};
 use crate::syndrome::{self, Flip};
-use crate::{Damage, Metadata};
+use crate::{Corruption, Metadata};
 
 /// The unit in which disks write, in bytes.
 ///
@@ -111,7 +111,7 @@ impl<'a> Decoder<'a> {
     }
 
     /// Decodes the next record. The position changes only if a record is returned.
-    pub(crate) fn step(&mut self) -> Result<Step, Damage> {
+    pub(crate) fn step(&mut self) -> Result<Step, Corruption> {
         let rest = &self.bytes[self.offset..];
         let Some((word, _)) = rest.split_first_chunk::<WORD>() else {
             return Ok(if is_zero(rest) { Step::End } else { Step::Torn });
@@ -122,14 +122,15 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn step_frame(&mut self, word: u64) -> Result<Step, Damage> {
-        let length = usize::try_from(word & !(0xff << 56)).map_err(|_| Damage::Length)?;
+    fn step_frame(&mut self, word: u64) -> Result<Step, Corruption> {
+        let length = usize::try_from(word & !(0xff << 56)).map_err(|_| Corruption::Length)?;
         let (expected, padding) = length_word(length);
         if word != expected {
-            return Err(Damage::Length);
+            return Err(Corruption::Length);
         }
         let start = self.offset + WORD;
-        let end = start.checked_add(length).and_then(|end| end.checked_add(padding)).ok_or(Damage::Length)?;
+        let end =
+            start.checked_add(length).and_then(|end| end.checked_add(padding)).ok_or(Corruption::Length)?;
         let body = &self.bytes[start..end.min(self.bytes.len())];
         let header = match Header::parse(body, length) {
             Parsed::Header(header) => header,
@@ -137,7 +138,7 @@ impl<'a> Decoder<'a> {
             Parsed::Bad if self.contains_lost_sector(start..end.min(start + MAX_HEADER)) => {
                 return Ok(Step::Torn);
             }
-            Parsed::Bad => return Err(Damage::Length),
+            Parsed::Bad => return Err(Corruption::Length),
             Parsed::Short => return Ok(Step::Torn),
         };
         if end > self.bytes.len() {
@@ -147,12 +148,12 @@ impl<'a> Decoder<'a> {
         let crc = self.crc_after(&header, data);
         if crc != header.crc {
             if self.records == 0 {
-                return Err(Damage::Chain);
+                return Err(Corruption::Chain);
             }
             return self.step_mismatch(&header, crc ^ header.crc, start..end);
         }
         if !is_zero(&body[length..]) {
-            return Err(Damage::Padding);
+            return Err(Corruption::Padding);
         }
         self.accept(&header, data, end)
     }
@@ -164,9 +165,9 @@ impl<'a> Decoder<'a> {
         header: &Header,
         difference: u32,
         range: Range<usize>,
-    ) -> Result<Step, Damage> {
+    ) -> Result<Step, Corruption> {
         if !self.contains_lost_sector(range.clone()) {
-            return Err(Damage::Checksum);
+            return Err(Corruption::Checksum);
         }
         let mut data = self.bytes[range.clone()][header.data.clone()].to_vec();
         let last_word = range.end - WORD;
@@ -182,17 +183,17 @@ impl<'a> Decoder<'a> {
                 self.lost_words.push(LostWord { offset: last_word as u64, bytes });
                 self.accept(header, &data, range.end)
             }
-            Some(_) => Err(Damage::Checksum),
+            Some(_) => Err(Corruption::Checksum),
         }
     }
 
     /// Handles a length word of zero: the end of the log, a lost sector, or damage.
-    fn step_at_zero(&mut self) -> Result<Step, Damage> {
+    fn step_at_zero(&mut self) -> Result<Step, Corruption> {
         let sector_end = (self.offset / SECTOR + 1) * SECTOR;
         let (sector, beyond) =
             self.bytes[self.offset..].split_at((sector_end.min(self.bytes.len())) - self.offset);
         if !is_zero(sector) {
-            return Err(Damage::Length);
+            return Err(Corruption::Length);
         }
         if is_zero(beyond) {
             return Ok(Step::End);
@@ -221,14 +222,14 @@ impl<'a> Decoder<'a> {
         }
     }
 
-    fn accept(&mut self, header: &Header, data: &[u8], end: usize) -> Result<Step, Damage> {
+    fn accept(&mut self, header: &Header, data: &[u8], end: usize) -> Result<Step, Corruption> {
         let expected_kind = match self.records {
             0 => header.kind == kind::CRC,
             1 => header.kind == kind::METADATA,
             _ => header.kind != kind::METADATA,
         };
         if !expected_kind || (header.kind == kind::CRC) == header.has_data {
-            return Err(Damage::Kind);
+            return Err(Corruption::Kind);
         }
         let record = decode_record(header, data)?;
         let offset = self.offset();
@@ -252,40 +253,40 @@ impl<'a> Decoder<'a> {
     }
 }
 
-fn decode_record(header: &Header, data: &[u8]) -> Result<Record, Damage> {
+fn decode_record(header: &Header, data: &[u8]) -> Result<Record, Corruption> {
     match header.kind {
         kind::METADATA => {
             let [node_id, cluster_id] = numbers(data)?;
             Ok(Record::Metadata(Metadata { node_id, cluster_id }))
         }
         kind::ENTRY => {
-            let entry = Entry::decode(data).map_err(|_| Damage::Content)?;
-            let known = EntryType::try_from(entry.r#type).map_err(|_| Damage::Content)?;
+            let entry = Entry::decode(data).map_err(|_| Corruption::Content)?;
+            let known = EntryType::try_from(entry.r#type).map_err(|_| Corruption::Content)?;
             // A configuration change always has data. Without data, this is a hard state with a damaged type.
             let empty_change = known != EntryType::EntryNormal && entry.data.is_empty();
-            if empty_change { Err(Damage::Content) } else { Ok(Record::Entry(entry)) }
+            if empty_change { Err(Corruption::Content) } else { Ok(Record::Entry(entry)) }
         }
         kind::STATE => {
             let [term, vote, commit] = numbers(data)?;
             Ok(Record::HardState(HardState { term, vote, commit }))
         }
         kind::CRC => Ok(Record::Crc(header.crc)),
-        kind::SNAPSHOT => walpb::Snapshot::decode(data).map(Record::Mark).map_err(|_| Damage::Content),
-        _ => Err(Damage::Kind),
+        kind::SNAPSHOT => walpb::Snapshot::decode(data).map(Record::Mark).map_err(|_| Corruption::Content),
+        _ => Err(Corruption::Kind),
     }
 }
 
 /// Decodes fields 1 to N of a message that contains only numbers. Any other content means that the record's
 /// type is wrong; no checksum covers the type.
-fn numbers<const N: usize>(mut data: &[u8]) -> Result<[u64; N], Damage> {
+fn numbers<const N: usize>(mut data: &[u8]) -> Result<[u64; N], Corruption> {
     let mut values = [0; N];
     let mut last = 0;
     while let Some((&tag, rest)) = data.split_first() {
         let number = usize::from(tag >> 3);
         if tag & 7 != 0 || number <= last || number > N {
-            return Err(Damage::Content);
+            return Err(Corruption::Content);
         }
-        let (value, length) = varint(rest).ok_or(Damage::Content)?;
+        let (value, length) = varint(rest).ok_or(Corruption::Content)?;
         values[number - 1] = value;
         last = number;
         data = &rest[length..];

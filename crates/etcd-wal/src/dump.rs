@@ -8,7 +8,7 @@ use crate::disk::Disk;
 use crate::error::At as _;
 use crate::read::{read, scan};
 use crate::segment::SegmentName;
-use crate::{Damage, OpenError, open};
+use crate::{Corruption, OpenError, open};
 
 /// The decoded content of one segment.
 #[derive(Clone, Debug, PartialEq)]
@@ -17,7 +17,7 @@ pub struct Decoded {
     /// The records before the end or the damage.
     pub records: Vec<Located>,
     /// Offset and kind of the damage, if any.
-    pub damage: Option<(u64, Damage)>,
+    pub damage: Option<(u64, Corruption)>,
     /// Whether a torn write follows the records.
     pub torn: bool,
     /// End of the last record, in bytes.
@@ -30,7 +30,7 @@ pub fn decode_all(bytes: &[u8]) -> Decoded {
 }
 
 /// Iterates over all records of a log, oldest first, without locks or repairs. A torn tail is reported as
-/// [`Damage::Incomplete`].
+/// [`Corruption::Incomplete`].
 #[derive(Debug)]
 pub struct Dump<'a> {
     disk: &'a dyn Disk,
@@ -58,7 +58,7 @@ impl<'a> Dump<'a> {
             decode_segment(&bytes, self.crc.or_else(|| name.first_crc()), self.segments.is_empty());
         self.crc = crc;
         self.current = decoded.records.into_iter().map(|record| Ok((path.clone(), record))).collect();
-        let torn = decoded.torn.then_some((decoded.end, Damage::Incomplete));
+        let torn = decoded.torn.then_some((decoded.end, Corruption::Incomplete));
         if let Some((offset, damage)) = decoded.damage.or(torn) {
             self.segments.clear();
             self.current.push_back(Err(OpenError::Damaged { path, offset, damage }));

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 /// The kind of damage in a segment. Damage is never repaired, because the record may have been acknowledged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum Damage {
+pub enum Corruption {
     /// A length word that is invalid, or contradicts its record.
     #[error("bad record length")]
     Length,
@@ -108,7 +108,7 @@ pub enum OpenError {
         /// Where the damaged record begins.
         offset: u64,
         /// The kind of damage.
-        damage: Damage,
+        damage: Corruption,
     },
     /// The log has no committed mark at or before the index that the storage holds: log and storage do not
     /// belong together.
@@ -170,7 +170,7 @@ pub enum AppendError {
     #[error("invalid append: {reason}")]
     Invalid {
         /// The damage that reading these records would report.
-        reason: Damage,
+        reason: Corruption,
     },
 }
 

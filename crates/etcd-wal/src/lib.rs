@@ -90,7 +90,7 @@ use std::path::Path;
 pub use decode::{Located, Record};
 pub use disk::{Disk, DiskFile, FsDisk};
 pub use dump::{Decoded, Dump, decode_all};
-pub use error::{AppendError, CreateError, Damage, OpenError, ReleaseError};
+pub use error::{AppendError, Corruption, CreateError, OpenError, ReleaseError};
 pub use open::read_only;
 pub use options::{Metadata, Options, Recovered, Repair};
 pub use wal::{Round, Wal, Written};

@@ -9,7 +9,7 @@ use crate::error::At as _;
 use crate::read::{Scan, read, scan};
 use crate::replay::{Replay, Replayed};
 use crate::segment::{self, Segment, SegmentName};
-use crate::{Damage, OpenError, Options, Recovered, Wal, pipeline, repair};
+use crate::{Corruption, OpenError, Options, Recovered, Wal, pipeline, repair};
 
 pub(crate) fn open(
     disk: Arc<dyn Disk>,
@@ -89,7 +89,7 @@ fn replay(
         // torn. (Marks count too: a received snapshot brings data into the storage without entries in the
         // log.)
         if scan.torn && replay.reach() < at_or_before && at_or_before != u64::MAX {
-            return Err(damaged(Damage::Incomplete));
+            return Err(damaged(Corruption::Incomplete));
         }
         match replay.finish().map_err(damaged)? {
             Some(replayed) => return Ok((replayed, scan, tail)),

@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::decode::{Decoder, LostWord, Step, is_zero};
 use crate::disk::DiskFile;
 use crate::error::At as _;
-use crate::{Damage, OpenError, Record};
+use crate::{Corruption, OpenError, Record};
 
 /// Maximum length of a segment, in bytes. A segment is read into memory as a whole.
 const MAX_SEGMENT: u64 = 2 << 30;
@@ -52,8 +52,8 @@ pub(crate) fn scan(
     bytes: &[u8],
     crc: Option<u32>,
     last: bool,
-    mut visit: impl FnMut(u64, Record) -> Result<(), Damage>,
-) -> Result<Scan, (u64, Damage)> {
+    mut visit: impl FnMut(u64, Record) -> Result<(), Corruption>,
+) -> Result<Scan, (u64, Corruption)> {
     let mut decoder = Decoder::new(bytes, crc);
     loop {
         let offset = decoder.offset();
@@ -70,7 +70,7 @@ pub(crate) fn scan(
             (false, Some(crc)) => {
                 Ok(Scan { end: offset, crc, torn, lost_words: decoder.lost_words().to_vec() })
             }
-            _ => Err((offset, Damage::Incomplete)),
+            _ => Err((offset, Corruption::Incomplete)),
         };
     }
 }

@@ -4,7 +4,7 @@ use etcd_proto::raftpb::{Entry, HardState};
 use etcd_proto::walpb;
 
 use crate::cursor::{Cursor, Effect};
-use crate::{Damage, Metadata, Record};
+use crate::{Corruption, Metadata, Record};
 
 /// Collects records in order.
 #[derive(Debug)]
@@ -47,10 +47,10 @@ impl Replay {
         }
     }
 
-    pub(crate) fn record(&mut self, record: Record) -> Result<(), Damage> {
+    pub(crate) fn record(&mut self, record: Record) -> Result<(), Corruption> {
         match record {
             Record::Metadata(metadata) => match self.metadata.replace(metadata) {
-                Some(before) if before != metadata => Err(Damage::Metadata),
+                Some(before) if before != metadata => Err(Corruption::Metadata),
                 _ => Ok(()),
             },
             // The decoder checks it.
@@ -72,7 +72,7 @@ impl Replay {
     /// A torn tail may have lost the hard state that was written with the last entries. Those entries show
     /// the term, and no vote in that term was sent before the hard state was synced. So the returned hard
     /// state has the term of the last entry, and no vote.
-    pub(crate) fn finish(mut self) -> Result<Option<Replayed>, Damage> {
+    pub(crate) fn finish(mut self) -> Result<Option<Replayed>, Corruption> {
         self.cursor.finish()?;
         let (Some(metadata), Some(mark)) = (self.metadata, self.mark) else { return Ok(None) };
         let continuous = match self.entries.first() {
@@ -96,7 +96,7 @@ impl Replay {
         }))
     }
 
-    fn entry(&mut self, entry: Entry) -> Result<(), Damage> {
+    fn entry(&mut self, entry: Entry) -> Result<(), Corruption> {
         let before = entry.index.checked_sub(1).and_then(|index| self.term_of(index));
         let effect = self.cursor.entry(&entry, before)?;
         self.apply(&effect);
@@ -110,7 +110,7 @@ impl Replay {
         Ok(())
     }
 
-    fn state(&mut self, state: HardState) -> Result<(), Damage> {
+    fn state(&mut self, state: HardState) -> Result<(), Corruption> {
         let effect = self.cursor.state(state)?;
         self.apply(&effect);
         for mark in std::mem::take(&mut self.waiting) {
@@ -119,7 +119,7 @@ impl Replay {
         Ok(())
     }
 
-    fn snapshot(&mut self, mark: walpb::Snapshot) -> Result<(), Damage> {
+    fn snapshot(&mut self, mark: walpb::Snapshot) -> Result<(), Corruption> {
         let effect = self.cursor.mark(&mark, self.term_of(mark.index))?;
         self.apply(&effect);
         self.offer(mark);

@@ -14,7 +14,7 @@ use crate::encode::{Encoder, FRAME_OVERHEAD};
 use crate::error::DiskError;
 use crate::pipeline::Pipeline;
 use crate::segment::Segment;
-use crate::{AppendError, CreateError, Damage, Metadata, OpenError, Options, Recovered, create, open};
+use crate::{AppendError, Corruption, CreateError, Metadata, OpenError, Options, Recovered, create, open};
 
 /// The segmented log of one member, open for appending.
 ///
@@ -154,7 +154,7 @@ impl Wal {
         self.check()?;
         let mut cursor = self.cursor;
         let missing = mark.index > 0 && mark.conf_state.is_none();
-        let valid = if missing { Err(Damage::Content) } else { cursor.mark(mark, None) };
+        let valid = if missing { Err(Corruption::Content) } else { cursor.mark(mark, None) };
         valid.map_err(|reason| AppendError::Invalid { reason })?;
         let members = mark.conf_state.as_ref().map_or(0, |state| {
             state.voters.len()
@@ -256,14 +256,14 @@ impl Wal {
     }
 
     /// Checks `rounds`. Returns the state after them, and an upper bound of their encoded size in bytes.
-    fn validate(&self, rounds: &[Round<'_>]) -> Result<(Cursor, usize), Damage> {
+    fn validate(&self, rounds: &[Round<'_>]) -> Result<(Cursor, usize), Corruption> {
         let mut cursor = self.cursor;
         let mut bytes = 0;
         for round in rounds {
             for entry in round.entries {
                 // Never write a record that would count as damage when it is read.
                 if entry.r#type != 0 && entry.data.is_empty() {
-                    return Err(Damage::Content);
+                    return Err(Corruption::Content);
                 }
                 cursor.entry(entry, None)?;
                 bytes += FRAME_OVERHEAD + entry.data.len();

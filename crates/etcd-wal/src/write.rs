@@ -3,7 +3,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use etcd_failpoints::{Place, reach, try_reach};
+use etcd_failpoints::{Failpoint, reach, try_reach};
 use tracing::{info, warn};
 
 use crate::disk::DiskFile;
@@ -49,10 +49,10 @@ impl Wal {
             let took = self.with_tail(|file, _| {
                 // A sleep at the failpoint stands for a slow disk, so it is part of the duration.
                 let begun = Instant::now();
-                try_reach(Place::WalBeforeSync)?;
+                try_reach(Failpoint::WalBeforeSync)?;
                 Ok(begun.elapsed() + file.sync_data()?)
             })?;
-            reach(Place::WalAfterSync);
+            reach(Failpoint::WalAfterSync);
             if took > SLOW_SYNC {
                 warn!(took_ms = took.as_millis() as u64, "slow fdatasync");
             }

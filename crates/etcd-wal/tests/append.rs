@@ -7,7 +7,7 @@ use std::path::Path;
 
 use common::*;
 use etcd_wal::sim::SimDisk;
-use etcd_wal::{AppendError, CreateError, Damage, OpenError, Options, Round, Wal, exists};
+use etcd_wal::{AppendError, Corruption, CreateError, OpenError, Options, Round, Wal, exists};
 
 #[test]
 fn appended_records_are_read_back() {
@@ -67,12 +67,12 @@ fn an_invalid_append_is_refused_and_changes_nothing() {
         assert_eq!(disk.operations(), operations);
         reason
     };
-    assert_eq!(refused(&mut wal, &[entry(2, 4, b"")], None), Damage::Gap);
-    assert_eq!(refused(&mut wal, &[entry(2, 1, b"")], None), Damage::Committed);
-    assert_eq!(refused(&mut wal, &[entry(1, 3, b"")], None), Damage::Term);
-    assert_eq!(refused(&mut wal, &[], Some(state(2, 1, 3))), Damage::Commit);
-    assert_eq!(refused(&mut wal, &[], Some(state(2, 1, 0))), Damage::Commit);
-    assert_eq!(refused(&mut wal, &[], Some(state(1, 1, 1))), Damage::Term);
+    assert_eq!(refused(&mut wal, &[entry(2, 4, b"")], None), Corruption::Gap);
+    assert_eq!(refused(&mut wal, &[entry(2, 1, b"")], None), Corruption::Committed);
+    assert_eq!(refused(&mut wal, &[entry(1, 3, b"")], None), Corruption::Term);
+    assert_eq!(refused(&mut wal, &[], Some(state(2, 1, 3))), Corruption::Commit);
+    assert_eq!(refused(&mut wal, &[], Some(state(2, 1, 0))), Corruption::Commit);
+    assert_eq!(refused(&mut wal, &[], Some(state(1, 1, 1))), Corruption::Term);
     wal.append(&[entry(2, 3, b"c")], None, true).unwrap();
     drop(wal);
     assert_eq!(open(&disk, 0).unwrap().1.entries.len(), 3);
@@ -164,7 +164,7 @@ fn a_mark_that_contradicts_a_committed_entry_is_refused() {
     let disk = SimDisk::new();
     let mut wal = log_with_uncommitted_entries(&disk);
     wal.append(&[], Some(&state(2, 1, 3)), true).unwrap();
-    assert!(matches!(wal.save_mark(&mark(3, 1)), Err(AppendError::Invalid { reason: Damage::Term })));
+    assert!(matches!(wal.save_mark(&mark(3, 1)), Err(AppendError::Invalid { reason: Corruption::Term })));
     wal.save_mark(&mark(3, 2)).unwrap();
 }
 
@@ -222,7 +222,7 @@ fn a_torn_write_after_the_mark_of_a_received_snapshot_is_repaired() {
     let (_, recovered) = open(&disk, 20).unwrap();
     assert!(recovered.repaired.is_some());
     disk.put(&path, &torn).unwrap();
-    assert!(matches!(open(&disk, 21), Err(OpenError::Damaged { damage: Damage::Incomplete, .. })));
+    assert!(matches!(open(&disk, 21), Err(OpenError::Damaged { damage: Corruption::Incomplete, .. })));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use common::*;
 use etcd_proto::raftpb::Entry;
 use etcd_wal::sim::SimDisk;
-use etcd_wal::{Damage, Dump, OpenError, Record, decode_all};
+use etcd_wal::{Corruption, Dump, OpenError, Record, decode_all};
 use proptest::prelude::*;
 
 /// Creates a log of three segments with all kinds of records: small, large, empty and zero entries, hard
@@ -73,7 +73,7 @@ fn every_truncation_of_the_last_segment_leaves_the_exact_prefix() {
         disk.put(path, &bytes[..length]).unwrap();
         match open(&disk, 0) {
             Err(OpenError::Damaged { damage, .. }) => {
-                assert_eq!(damage, Damage::Incomplete);
+                assert_eq!(damage, Corruption::Incomplete);
                 assert!((length as u64) < header_end, "cut to {length}: only a cut header is damage");
             }
             Err(error) => panic!("cut to {length}: {error}"),
@@ -199,7 +199,7 @@ fn a_segment_of_another_member_is_refused() {
     drop(etcd_wal::Wal::create(arc(&other), dir(), metadata, OPTIONS).unwrap());
     let foreign = other.read(&segments(&other)[0]).unwrap();
     disk.put(&files[2].0, &foreign).unwrap();
-    assert!(matches!(open(&disk, 0), Err(OpenError::Damaged { damage: Damage::Chain, .. })));
+    assert!(matches!(open(&disk, 0), Err(OpenError::Damaged { damage: Corruption::Chain, .. })));
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn a_tail_that_the_storage_already_holds_is_damage() {
     let records = decode_all(bytes).records;
     let cut = records.iter().rev().find(|record| matches!(record.record, Record::Entry(_)));
     disk.put(path, &bytes[..cut.unwrap().offset as usize + 9]).unwrap();
-    assert!(matches!(open(&disk, 25), Err(OpenError::Damaged { damage: Damage::Incomplete, .. })));
+    assert!(matches!(open(&disk, 25), Err(OpenError::Damaged { damage: Corruption::Incomplete, .. })));
     assert!(open(&disk, 24).unwrap().1.repaired.is_some());
 }
 
@@ -242,7 +242,7 @@ fn dump_reads_everything_and_changes_nothing() {
     let (path, bytes) = files.last().unwrap();
     disk.put(path, &bytes[..used(bytes) - 4]).unwrap();
     let records: Vec<_> = Dump::open(&disk, dir()).unwrap().collect();
-    assert!(matches!(records.last(), Some(Err(OpenError::Damaged { damage: Damage::Incomplete, .. }))));
+    assert!(matches!(records.last(), Some(Err(OpenError::Damaged { damage: Corruption::Incomplete, .. }))));
     assert_eq!(disk.read(path).unwrap(), &bytes[..used(bytes) - 4]);
 }
 

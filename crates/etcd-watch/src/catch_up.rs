@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_mvcc::{History, HistoryLimit, RangeError};
 use tracing::warn;
 
@@ -30,7 +30,7 @@ pub(crate) enum Round {
 ///
 /// Reads the store and assigns the events without holding the hub's lock.
 pub(crate) fn round(hub: &Inner) -> Round {
-    reach(Place::BeforeSyncWatchers);
+    reach(Failpoint::BeforeSyncWatchers);
     let work = |core: &mut Core| {
         core.has_work().then(|| {
             core.add_postponed();

@@ -6,7 +6,7 @@ use std::future::{Future, poll_fn};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_mvcc::Store;
 
 use crate::hub::Inner;
@@ -92,14 +92,14 @@ impl Stream {
 
     /// Queues the progress of a watcher, unless it is catching up, or the store is below its start revision.
     pub fn request_progress(&self, id: i64) {
-        reach(Place::BeforeProgressIfSync);
+        reach(Failpoint::BeforeProgressIfSync);
         self.hub.locked(|core| core.progress(self.number, id));
     }
 
     /// Queues the progress of all watchers as soon as none of them is catching up. Does nothing if there are
     /// no watchers, or if the store is below the start revision of one of them.
     pub fn request_progress_all(&self) {
-        reach(Place::BeforeProgressIfSync);
+        reach(Failpoint::BeforeProgressIfSync);
         self.hub.locked(|core| core.progress_all(self.number));
     }
 
@@ -123,7 +123,7 @@ impl Stream {
         debug_assert!(batch.is_empty(), "its responses would be queued again");
         let (polled, was_full) = self.outbox.poll(context, batch);
         if was_full {
-            reach(Place::BeforeMoveVictims);
+            reach(Failpoint::BeforeMoveVictims);
             self.hub.locked(|core| core.resume(self.number));
         }
         ready!(polled)?;

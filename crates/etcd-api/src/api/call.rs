@@ -9,7 +9,7 @@ use http::{Extensions, HeaderMap};
 
 use super::Shared;
 use crate::grpc::{Rpc, leader_is_lost, requires_leader};
-use crate::replica::Turn;
+use crate::replica::ExclusivePermit;
 use crate::serve::Remote;
 use crate::slots::{Owner, Slot};
 use crate::{Answer, Caller, Credentials, Deferred, Error, Replica};
@@ -108,10 +108,13 @@ impl Call {
     ///
     /// # Errors
     /// `TooManyRequests` if this takes too long.
-    pub(crate) async fn room_for_deferred(&self, needs_turn: bool) -> Result<(Option<Turn>, Slot), Error> {
+    pub(crate) async fn room_for_deferred(
+        &self,
+        needs_turn: bool,
+    ) -> Result<(Option<ExclusivePermit>, Slot), Error> {
         // The turn comes first, because waiting for it may take long.
         let turn = match needs_turn {
-            true => Some(Turn::new(self.turns.take(self.owner()).await?)),
+            true => Some(ExclusivePermit::new(self.turns.take(self.owner()).await?)),
             false => None,
         };
         Ok((turn, self.large_answers.take(self.owner()).await?))

@@ -42,26 +42,26 @@ impl Call {
     ///
     /// # Errors
     /// The errors of [`crate::Accounts::permit`].
-    pub(crate) async fn permit_large(&self) -> Result<Arrival, Error> {
+    pub(crate) async fn permit_large(&self) -> Result<RequestReservation, Error> {
         self.replica.permit(&self.caller, Access::User).await?;
-        Ok(Arrival::new(&self.large_requests, self.remote, SMALL))
+        Ok(RequestReservation::new(&self.large_requests, self.remote, SMALL))
     }
 
     /// Starts to count an incomplete request of up to [`SMALL`] bytes. All clients may send these.
-    pub(crate) fn unfinished(&self) -> Arrival {
-        Arrival::new(&self.unfinished_requests, self.remote, 1)
+    pub(crate) fn unfinished(&self) -> RequestReservation {
+        RequestReservation::new(&self.unfinished_requests, self.remote, 1)
     }
 }
 
 /// An incomplete request. Only the received bytes are counted.
-pub(crate) struct Arrival {
+pub(crate) struct RequestReservation {
     share: Share,
     counted: usize,
     /// A smaller number of new bytes is not counted yet.
     step: usize,
 }
 
-impl Arrival {
+impl RequestReservation {
     fn new(room: &FairLimit, remote: Remote, step: usize) -> Self {
         Self { share: room.begin(remote.ip()), counted: 0, step }
     }
@@ -96,7 +96,7 @@ impl Arrival {
     /// share is dropped.
     ///
     /// # Errors
-    /// The errors of [`Arrival::wait`].
+    /// The errors of [`RequestReservation::wait`].
     pub(crate) fn keep(self) -> Result<Share, Error> {
         self.share.keep().map_err(refused)?;
         Ok(self.share)
@@ -121,17 +121,17 @@ pub(crate) async fn next_data(body: &mut RequestBody) -> Result<Option<Bytes>, S
     Ok(None)
 }
 
-type Permit = Pin<Box<dyn Future<Output = Result<Arrival, Error>> + Send>>;
+type Permit = Pin<Box<dyn Future<Output = Result<RequestReservation, Error>> + Send>>;
 
 /// Reads a request stream, whose messages may be large.
-pub(crate) struct Gate {
-    begin: Box<dyn FnMut() -> Arrival + Send>,
+pub(crate) struct LimitedStreamReader {
+    begin: Box<dyn FnMut() -> RequestReservation + Send>,
     permit: Box<dyn FnMut() -> Permit + Send>,
     /// The current message, if it is large.
-    large: Option<Arrival>,
+    large: Option<RequestReservation>,
 }
 
-impl Gate {
+impl LimitedStreamReader {
     pub(crate) fn new(call: Call) -> Self {
         let begin = {
             let call = call.clone();
@@ -148,7 +148,7 @@ impl Gate {
     /// message.
     ///
     /// # Errors
-    /// The errors of [`Call::permit_large`], [`Arrival::count`], [`Arrival::wait`] and [`next_data`].
+    /// The errors of [`Call::permit_large`], [`RequestReservation::count`], [`RequestReservation::wait`] and [`next_data`].
     pub(crate) async fn next(
         &mut self,
         body: &mut RequestBody,
@@ -180,10 +180,10 @@ impl Gate {
         let room = room(1);
         let begin = {
             let room = room.clone();
-            move || Arrival::new(&room, Remote::Unix, 1)
+            move || RequestReservation::new(&room, Remote::Unix, 1)
         };
         let permit = move || -> Permit {
-            let large = Arrival::new(&room, Remote::Unix, SMALL);
+            let large = RequestReservation::new(&room, Remote::Unix, SMALL);
             Box::pin(std::future::ready(Ok(large)))
         };
         Self { begin: Box::new(begin), permit: Box::new(permit), large: None }

@@ -44,7 +44,7 @@ impl Call {
 pub(crate) struct OpenStream(Arc<Share>);
 
 /// A message that the client has not read yet.
-struct Unread {
+struct PendingMessage {
     message: Bytes,
     stream: OpenStream,
 }
@@ -72,7 +72,7 @@ impl OpenStream {
         }
         self.grow(message.len())?;
         self.0.set_stalled_since(Some(Instant::now()));
-        Ok(Bytes::from_owner(Unread { message, stream: self.clone() }))
+        Ok(Bytes::from_owner(PendingMessage { message, stream: self.clone() }))
     }
 
     /// Returns a token that is cancelled when the stream must be reset.
@@ -85,13 +85,13 @@ impl OpenStream {
     }
 }
 
-impl AsRef<[u8]> for Unread {
+impl AsRef<[u8]> for PendingMessage {
     fn as_ref(&self) -> &[u8] {
         &self.message
     }
 }
 
-impl Drop for Unread {
+impl Drop for PendingMessage {
     fn drop(&mut self) {
         self.stream.0.set_stalled_since(None);
         self.stream.0.shrink(self.message.len());

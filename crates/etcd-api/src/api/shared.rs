@@ -11,7 +11,7 @@ use crate::Replica;
 use crate::grpc::{HealthService, SlowLog};
 use crate::http::{AccessRules, SharedPage};
 use crate::metrics::Metrics;
-use crate::slots::Slots;
+use crate::slots::FairSemaphore;
 
 /// The maximum number of concurrent snapshots for clients. While a snapshot is sent, the database cannot reuse free
 /// space.
@@ -39,11 +39,11 @@ pub(crate) struct Shared {
     pub(super) unfinished_requests: FairLimit,
     /// The memory of open streams.
     pub(super) open_streams: FairLimit,
-    pub(crate) snapshots: Slots,
-    pub(crate) long_ranges: Slots,
-    pub(crate) large_answers: Slots,
+    pub(crate) snapshots: FairSemaphore,
+    pub(crate) long_ranges: FairSemaphore,
+    pub(crate) large_answers: FairSemaphore,
     /// The only slot for requests that run one after another.
-    pub(crate) turns: Slots,
+    pub(crate) turns: FairSemaphore,
     /// Cancelled when all streams must end.
     pub(crate) closing: CancellationToken,
     pub(crate) access: AccessRules,
@@ -63,10 +63,10 @@ impl Shared {
             large_requests: large::room(options.max_inflight_bytes),
             unfinished_requests: large::room(options.max_unfinished_bytes),
             open_streams: open_stream::limit(options.max_stream_bytes),
-            snapshots: Slots::new(SNAPSHOTS),
-            long_ranges: Slots::new(LONG_RANGES),
-            large_answers: Slots::new(LARGE_ANSWERS),
-            turns: Slots::new(1),
+            snapshots: FairSemaphore::new(SNAPSHOTS),
+            long_ranges: FairSemaphore::new(LONG_RANGES),
+            large_answers: FairSemaphore::new(LARGE_ANSWERS),
+            turns: FairSemaphore::new(1),
             closing: CancellationToken::new(),
             access: AccessRules::new(&options.cors, &options.host_whitelist),
             health: HealthService::new(),

@@ -5,7 +5,7 @@ use tokio::task::yield_now;
 use tonic::Status;
 
 use super::scan::Scanner;
-use crate::api::Gate;
+use crate::api::LimitedStreamReader;
 use crate::body::RequestBody;
 
 /// The number of bytes that are scanned before other connections of the thread run. This takes about 0.1 ms.
@@ -20,12 +20,12 @@ pub(super) struct Values {
     scanned: usize,
     /// The maximum size of a value in bytes.
     limit: usize,
-    gate: Gate,
+    gate: LimitedStreamReader,
 }
 
 impl Values {
     /// `limit` is the maximum size of a value in bytes. `gate` counts incomplete and large ones.
-    pub(super) fn new(body: RequestBody, limit: usize, gate: Gate) -> Self {
+    pub(super) fn new(body: RequestBody, limit: usize, gate: LimitedStreamReader) -> Self {
         let (buffer, scanner) = (BytesMut::new(), Scanner::default());
         Self { body, buffer, scanner, scanned: 0, limit, gate }
     }
@@ -36,7 +36,7 @@ impl Values {
     ///
     /// # Errors
     /// `InvalidArgument` if the data is not JSON, `ResourceExhausted` if a value is too large, and the errors of
-    /// [`Gate::next`].
+    /// [`LimitedStreamReader::next`].
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
             let end = self.buffer.len().min(self.scanned + SCANNED_AT_ONCE);
@@ -75,11 +75,11 @@ mod tests {
     use futures_util::stream;
     use tonic::Code;
 
-    use super::{Gate, Values};
+    use super::{LimitedStreamReader, Values};
 
     fn values(pieces: &[&'static str]) -> Values {
         let pieces: Vec<Result<&'static str, axum::Error>> = pieces.iter().copied().map(Ok).collect();
-        Values::new(Body::from_stream(stream::iter(pieces)).into(), 20, Gate::narrow())
+        Values::new(Body::from_stream(stream::iter(pieces)).into(), 20, LimitedStreamReader::narrow())
     }
 
     #[tokio::test]

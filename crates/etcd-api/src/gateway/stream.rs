@@ -8,9 +8,9 @@ use http::{HeaderMap, Response};
 use http_body_util::BodyExt as _;
 use tonic::{Code, Status};
 
-use super::arriving::cut_off;
 use super::body::Values;
 use super::failure::{chunk, stream_failure};
+use super::transcoder::cut_off;
 use super::{Gateway, PREFIX, encode, frame, malformed, success};
 use crate::grpc::Body;
 

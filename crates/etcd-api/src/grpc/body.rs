@@ -9,7 +9,7 @@ use http_body::{Frame, SizeHint};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
-use super::{Part, Parts};
+use super::{Chunk, ChunkSource};
 use crate::api::OpenStream;
 use crate::trace::Traced;
 
@@ -36,7 +36,7 @@ enum Kind {
     /// The frame of the only message. It is followed by `grpc-status: 0`.
     Message(Bytes),
     Success,
-    Stream(Box<dyn Parts>),
+    Stream(Box<dyn ChunkSource>),
     Http(axum::body::Body),
 }
 
@@ -47,7 +47,7 @@ impl Body {
     }
 
     /// Returns a body that sends the messages of a stream.
-    pub(super) fn stream(messages: Box<dyn Parts>) -> Self {
+    pub(super) fn stream(messages: Box<dyn ChunkSource>) -> Self {
         Kind::Stream(messages).into()
     }
 
@@ -92,13 +92,13 @@ impl Kind {
             Self::Stream(messages) => {
                 let Poll::Ready(part) = messages.poll_part(context) else { return Poll::Pending };
                 Poll::Ready(Some(match part {
-                    Part::Bytes(bytes) => Ok(Frame::data(bytes)),
-                    Part::End(ended) => {
+                    Chunk::Bytes(bytes) => Ok(Frame::data(bytes)),
+                    Chunk::End(ended) => {
                         *self = Self::Empty;
                         Ok(Frame::trailers(trailers(&ended)))
                     }
                     // This resets the HTTP/2 stream.
-                    Part::Cut(status) => {
+                    Chunk::Cut(status) => {
                         *self = Self::Empty;
                         Err(axum::Error::new(status))
                     }

@@ -24,7 +24,7 @@ use crate::api::Call;
 use crate::body::RequestBody;
 use crate::metrics::{Count, Handled};
 use crate::range::{SingleMessage, may_be_sent_in_parts};
-use crate::{Access, Answer, Delays, Error, validate};
+use crate::{Access, Answer, Error, RequestTimings, validate};
 
 /// The usual size limit of an HTTP/2 frame. Up to this size, a request that has already arrived is not counted.
 const FRAME: usize = 16 << 10;
@@ -188,7 +188,7 @@ impl<M> Received<M> {
         let Self { request, size, timeout, _share } = self;
         let (summary, is_read_only_txn) = (request.summary(), request.is_read_only_txn());
         let (rpc, remote) = (call.rpc, call.remote);
-        let delays = Delays::default();
+        let delays = RequestTimings::default();
         let begun = StartedCall {
             rpc,
             summary,
@@ -258,7 +258,7 @@ enum Done {
 async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Result<Done, Status> {
     let cancelled = |delays| begun.record_with(call.shared(), Err(Code::Cancelled), delays);
     // If the client has set no deadline, the timeout of the replica ends the call.
-    let (outcome, delays) = Delays::of(within(begun.left(), request.run(call)), cancelled).await;
+    let (outcome, delays) = RequestTimings::of(within(begun.left(), request.run(call)), cancelled).await;
     begun.delays = delays;
     let answer = match outcome {
         Ok(Ok(answer)) => answer.into_answer(),

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use etcd_http::long_work;
+use etcd_http::run_cpu_bound;
 use http::Response;
 
 use super::call::{Reply, Unary, refuse};
@@ -15,7 +15,7 @@ use super::stream::{Sink, produce};
 use super::{Body, message};
 use crate::api::{Call, Shared};
 use crate::metrics::Handled;
-use crate::replica::Turn;
+use crate::replica::ExclusivePermit;
 use crate::{Deferred, Error};
 
 /// The size of the parts in which a response is sent.
@@ -31,7 +31,7 @@ pub(super) struct DeferredCall {
 }
 
 /// Creates the frame of a response, and returns the number of its keys.
-type MakeFrame = dyn FnOnce(&Sink, Option<Turn>) -> Result<(Bytes, i64), Error> + Send;
+type MakeFrame = dyn FnOnce(&Sink, Option<ExclusivePermit>) -> Result<(Bytes, i64), Error> + Send;
 
 impl DeferredCall {
     pub(super) fn new<U: Unary>(
@@ -41,7 +41,7 @@ impl DeferredCall {
         let (has_changed, needs_turn) = (deferred.has_changed(), deferred.needs_turn());
         let make = move |sink: &Sink, turn| {
             let answer = deferred.make(&|| sink.is_wanted(), turn)?;
-            let frame = long_work(|| message::encode(&answer))
+            let frame = run_cpu_bound(|| message::encode(&answer))
                 .map_err(|status| Error::Unknown(status.message().into()))?;
             Ok((frame, U::count(&answer)))
         };
@@ -49,7 +49,7 @@ impl DeferredCall {
     }
 
     /// Creates and sends the response.
-    fn send(self, shared: &Shared, turn: Option<Turn>, sink: &Sink) -> Result<(), Error> {
+    fn send(self, shared: &Shared, turn: Option<ExclusivePermit>, sink: &Sink) -> Result<(), Error> {
         let made = match (self.make)(sink, turn) {
             // The response was not completed because the deadline has passed, so the client gets this error.
             Err(_) if sink.is_late() && !self.has_changed => Err(Error::DeadlineExceeded),

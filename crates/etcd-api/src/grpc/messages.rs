@@ -4,7 +4,7 @@ use bytes::{Bytes, BytesMut};
 use tonic::Status;
 
 use super::message::{PREFIX, size_in};
-use crate::api::Gate;
+use crate::api::LimitedStreamReader;
 use crate::body::RequestBody;
 
 /// Reads the messages of a request stream.
@@ -13,12 +13,12 @@ pub(crate) struct Messages {
     /// Received bytes that do not belong to a returned message.
     rest: BytesMut,
     limit: usize,
-    gate: Gate,
+    gate: LimitedStreamReader,
 }
 
 impl Messages {
     /// `limit` is the maximum size of a message. `gate` counts incomplete and large ones.
-    pub(crate) fn new(body: RequestBody, limit: usize, gate: Gate) -> Self {
+    pub(crate) fn new(body: RequestBody, limit: usize, gate: LimitedStreamReader) -> Self {
         Self { body, rest: BytesMut::new(), limit, gate }
     }
 
@@ -27,7 +27,7 @@ impl Messages {
     /// Cancel safety: no data is lost.
     ///
     /// # Errors
-    /// The errors of [`Gate::next`], `ResourceExhausted` if a message is too large, `Unimplemented` if it is
+    /// The errors of [`LimitedStreamReader::next`], `ResourceExhausted` if a message is too large, `Unimplemented` if it is
     /// compressed, and `Internal` if the data is not a message.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {

@@ -5,15 +5,15 @@ use http::Response;
 use tokio::sync::mpsc;
 use tonic::Status;
 
-use super::stream::{QUEUE, QueuedParts};
-use super::{Body, Part, Parts as _, message};
+use super::stream::{QUEUE, QueuedChunks};
+use super::{Body, Chunk, ChunkSource as _, message};
 use crate::Error;
 use crate::api::OpenStream;
 use crate::metrics::{Count as _, Ongoing};
 
 /// Sends the messages of a response. If it is dropped without [`ResponseSender::end`], the response is incomplete.
 pub(crate) struct ResponseSender {
-    queue: mpsc::Sender<Part>,
+    queue: mpsc::Sender<Chunk>,
     ongoing: Ongoing,
     stream: OpenStream,
 }
@@ -23,7 +23,7 @@ impl ResponseSender {
     /// has not read.
     pub(crate) fn open(ongoing: Ongoing, stream: OpenStream) -> (Self, Response<Body>) {
         let (queue, messages) = mpsc::channel(QUEUE);
-        let response = QueuedParts::new(messages).into_response().map(|body| body.counted(stream.clone()));
+        let response = QueuedChunks::new(messages).into_response().map(|body| body.counted(stream.clone()));
         (Self { queue, ongoing, stream }, response)
     }
 
@@ -34,7 +34,7 @@ impl ResponseSender {
     pub(crate) async fn send(&self, message: &impl Message) -> Result<(), Error> {
         let frame = message::encode(message).map_err(|status| Error::Unknown(status.message().into()))?;
         let (size, frame) = (frame.len(), self.stream.count(frame)?);
-        self.queue.send(Part::Bytes(frame)).await.map_err(|_| Error::Canceled)?;
+        self.queue.send(Chunk::Bytes(frame)).await.map_err(|_| Error::Canceled)?;
         self.ongoing.sent(1, size);
         Ok(())
     }
@@ -48,6 +48,6 @@ impl ResponseSender {
     pub(crate) async fn end(mut self, status: Status) {
         self.ongoing.done(status.code());
         // If the client has disconnected, it does not need the status.
-        let _gone = self.queue.send(Part::End(Err(status))).await;
+        let _gone = self.queue.send(Chunk::End(Err(status))).await;
     }
 }

@@ -7,7 +7,7 @@ use tracing::warn;
 
 use super::RequestSummary;
 use crate::serve::Remote;
-use crate::{Delays, Wait};
+use crate::{RequestTimings, Wait};
 
 /// The maximum number of bytes of a key in a log line.
 const KEY_SHOWN: usize = 128;
@@ -26,7 +26,7 @@ pub(crate) struct Finished<'a> {
     /// The number of keys in the response, or -1 if this is not known.
     pub(crate) response_count: i64,
     pub(crate) response_size: usize,
-    pub(crate) delays: Delays,
+    pub(crate) delays: RequestTimings,
     pub(crate) code: Code,
 }
 

@@ -10,7 +10,7 @@ use super::slow::Finished;
 use super::{RequestSummary, Rpc};
 use crate::api::Shared;
 use crate::serve::Remote;
-use crate::{Delays, Error, Wait};
+use crate::{Error, RequestTimings, Wait};
 
 /// A call that is being answered, with the data for metrics and for the log of slow calls.
 pub(crate) struct StartedCall {
@@ -25,7 +25,7 @@ pub(crate) struct StartedCall {
     /// The timeout that the client has set.
     pub(super) timeout: Option<Duration>,
     pub(super) remote: Remote,
-    pub(super) delays: Delays,
+    pub(super) delays: RequestTimings,
     /// Held until the call is answered, because the request uses memory until then.
     pub(super) _share: Option<Share>,
 }
@@ -46,9 +46,9 @@ impl StartedCall {
         shared: &Shared,
         slot: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
-        let delays = Delays { waiting_for: Some(Wait::Slot), ..self.delays };
+        let delays = RequestTimings { waiting_for: Some(Wait::Slot), ..self.delays };
         let failed = |code| self.record_with(shared, Err(code), delays);
-        let (taken, _) = Delays::of(within(self.left(), slot), |_| failed(Code::Cancelled)).await;
+        let (taken, _) = RequestTimings::of(within(self.left(), slot), |_| failed(Code::Cancelled)).await;
         taken.unwrap_or(Err(Error::DeadlineExceeded)).inspect_err(|error| failed(error.code()))
     }
 
@@ -59,7 +59,12 @@ impl StartedCall {
     }
 
     /// Like [`StartedCall::record`], with delays that are not stored in the call yet.
-    pub(super) fn record_with(&self, shared: &Shared, outcome: Result<(usize, i64), Code>, delays: Delays) {
+    pub(super) fn record_with(
+        &self,
+        shared: &Shared,
+        outcome: Result<(usize, i64), Code>,
+        delays: RequestTimings,
+    ) {
         let took = self.started.elapsed();
         shared.metrics.requests().answered(self.rpc, self.is_read_only_txn, outcome.is_ok(), took);
         if self.waits {

@@ -21,14 +21,14 @@ use tonic::{Code, Status};
 #[cfg(test)]
 use super::Rpc;
 use super::call::{receive, refuse};
-use super::{Body, Part, Parts, message};
+use super::{Body, Chunk, ChunkSource, message};
 use crate::Error;
 use crate::api::Call;
 use crate::body::RequestBody;
 use crate::metrics::{Count as _, Ongoing};
 #[cfg(test)]
 use crate::slots::Owner;
-use crate::slots::{Slot, Slots};
+use crate::slots::{FairSemaphore, Slot};
 
 /// The maximum number of messages that wait for the client.
 pub(super) const QUEUE: usize = 2;
@@ -41,7 +41,7 @@ pub(crate) trait ServerStream: 'static {
     type Request: Message + Default + Send;
 
     /// Returns the slots of which the call needs one.
-    fn slots<'a>(request: &Self::Request, call: &'a Call) -> &'a Slots;
+    fn slots<'a>(request: &Self::Request, call: &'a Call) -> &'a FairSemaphore;
 
     /// Returns whether a learner may answer the call.
     fn for_learner(_request: &Self::Request) -> bool {
@@ -81,7 +81,7 @@ pub(super) fn produce(
 ) -> Response<Body> {
     let (queue, parts) = mpsc::channel(QUEUE);
     let (runtime, slot) = (Handle::current(), Arc::new(slot));
-    let messages = QueuedParts { parts, slot: Some(Arc::clone(&slot)) };
+    let messages = QueuedChunks { parts, slot: Some(Arc::clone(&slot)) };
     let sink = Sink { queue, runtime, deadline, ongoing, slot, unsent: Cell::new(0) };
     tokio::task::spawn_blocking(move || sink.run(producer));
     messages.into_response()
@@ -104,7 +104,7 @@ async fn prepare<S: ServerStream>(
 
 /// Sends the parts of a response.
 pub(crate) struct Sink {
-    queue: mpsc::Sender<Part>,
+    queue: mpsc::Sender<Chunk>,
     runtime: Handle,
     deadline: Option<Instant>,
     ongoing: Ongoing,
@@ -142,7 +142,7 @@ impl Sink {
             return Err(Error::DeadlineExceeded);
         }
         let size = part.len();
-        self.put(Part::Bytes(part))?;
+        self.put(Chunk::Bytes(part))?;
         self.unsent.set(self.unsent.get().saturating_sub(size));
         self.slot.takes(size);
         Ok(())
@@ -162,8 +162,8 @@ impl Sink {
         let ended = producer(&self).map_err(Status::from);
         self.ongoing.done(ended.as_ref().map_or_else(Status::code, |()| Code::Ok));
         let last = match ended {
-            Err(status) if self.unsent.get() > 0 => Part::Cut(status),
-            ended => Part::End(ended),
+            Err(status) if self.unsent.get() > 0 => Chunk::Cut(status),
+            ended => Chunk::End(ended),
         };
         if self.is_wanted() {
             if self.put(last).is_err() {
@@ -173,7 +173,7 @@ impl Sink {
         } else {
             // The deadline has passed, or the client does not read. An incomplete message can only be ended with a
             // reset. If the client has set a deadline, it reports that the deadline has passed.
-            if matches!(last, Part::Cut(_)) {
+            if matches!(last, Chunk::Cut(_)) {
                 self.slot.ended().cancel();
             }
             if self.queue.try_send(last).is_err() {
@@ -184,7 +184,7 @@ impl Sink {
         self.slot.stalls();
     }
 
-    fn put(&self, part: Part) -> Result<(), Error> {
+    fn put(&self, part: Chunk) -> Result<(), Error> {
         let part = match self.queue.try_send(part) {
             Ok(()) => return Ok(()),
             Err(mpsc::error::TrySendError::Closed(_)) => return Err(Error::Canceled),
@@ -210,22 +210,22 @@ impl Sink {
 }
 
 /// The parts of a response that wait for the client.
-pub(super) struct QueuedParts {
-    parts: mpsc::Receiver<Part>,
+pub(super) struct QueuedChunks {
+    parts: mpsc::Receiver<Chunk>,
     /// Held until the last byte is sent.
     slot: Option<Arc<Slot>>,
 }
 
-impl QueuedParts {
+impl QueuedChunks {
     /// Returns the queue of a response with few and small messages, which needs no slot.
-    pub(super) fn new(parts: mpsc::Receiver<Part>) -> Self {
+    pub(super) fn new(parts: mpsc::Receiver<Chunk>) -> Self {
         Self { parts, slot: None }
     }
 }
 
-impl Parts for QueuedParts {
-    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part> {
-        let cut = || Part::Cut(Status::internal("the answer was cut off"));
+impl ChunkSource for QueuedChunks {
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Chunk> {
+        let cut = || Chunk::Cut(Status::internal("the answer was cut off"));
         self.parts.poll_recv(context).map(|part| part.unwrap_or_else(cut))
     }
 
@@ -249,7 +249,7 @@ pub(crate) fn take(
 ) -> Taken {
     let (queue, mut messages) = mpsc::channel(QUEUE);
     let owner = Owner { user: None.into(), connection: None };
-    let slot = Arc::new(runtime.block_on(Slots::new(1).take(owner)).unwrap());
+    let slot = Arc::new(runtime.block_on(FairSemaphore::new(1).take(owner)).unwrap());
     let ongoing = Ongoing::start(Arc::default(), Rpc::Range);
     let (runtime, unsent) = (runtime.handle().clone(), Cell::new(0));
     let sink = Sink { queue, runtime, deadline: None, ongoing, slot, unsent };
@@ -257,9 +257,9 @@ pub(crate) fn take(
     let mut parts = Vec::new();
     let ended = loop {
         match messages.blocking_recv() {
-            Some(Part::Bytes(part)) => parts.push(part),
-            Some(Part::End(ended)) => break ended,
-            Some(Part::Cut(status)) => break Err(status),
+            Some(Chunk::Bytes(part)) => parts.push(part),
+            Some(Chunk::End(ended)) => break ended,
+            Some(Chunk::Cut(status)) => break Err(status),
             None => break Err(Status::internal("cut off")),
         }
     };

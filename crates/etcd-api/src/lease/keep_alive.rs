@@ -14,9 +14,9 @@ use tonic::{Code, Status};
 use tracing::warn;
 
 use crate::Error;
-use crate::api::{Call, Gate, SMALL};
+use crate::api::{Call, LimitedStreamReader, SMALL};
 use crate::body::RequestBody;
-use crate::grpc::{Body, Messages, Part, Parts, Rpc, decode, encode_into, refuse};
+use crate::grpc::{Body, Chunk, ChunkSource, Messages, Rpc, decode, encode_into, refuse};
 use crate::metrics::{Count as _, Metrics, Ongoing};
 
 /// The maximum number of renewals of a stream that wait in memory. Further ones remain in the window of the
@@ -41,7 +41,7 @@ pub(crate) async fn keep_alive(call: &Call, headers: &HeaderMap, body: &mut Requ
         Err(error) => return refuse(ongoing, error.into()),
     };
     // A request only contains a number.
-    let requests = Messages::new(std::mem::take(body), SMALL, Gate::new(call.clone()));
+    let requests = Messages::new(std::mem::take(body), SMALL, LimitedStreamReader::new(call.clone()));
     let (queue, mut waiting) = mpsc::channel(QUEUE);
     let reader = tokio::spawn(read_all(requests, queue, call.metrics.clone()));
     let (for_renewals, for_end) = (call.clone(), call.clone());
@@ -100,8 +100,8 @@ struct RenewalResponses {
     ongoing: Ongoing,
 }
 
-impl Parts for RenewalResponses {
-    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part> {
+impl ChunkSource for RenewalResponses {
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Chunk> {
         let (mut chunk, mut messages) = (BytesMut::new(), 0);
         while self.outcome.is_none() && chunk.len() < CHUNK {
             let Poll::Ready(next) = self.renewals.poll_next_unpin(context) else { break };
@@ -113,7 +113,7 @@ impl Parts for RenewalResponses {
         }
         if messages > 0 {
             self.ongoing.sent(messages, chunk.len());
-            return Poll::Ready(Part::Bytes(chunk.freeze()));
+            return Poll::Ready(Chunk::Bytes(chunk.freeze()));
         }
         let outcome = match self.outcome.take() {
             Some(outcome) => outcome,
@@ -121,7 +121,7 @@ impl Parts for RenewalResponses {
             None => Err(ready!(self.ended.poll_unpin(context)).into()),
         };
         self.ongoing.done(outcome.as_ref().map_or_else(Status::code, |()| Code::Ok));
-        Poll::Ready(Part::End(outcome))
+        Poll::Ready(Chunk::End(outcome))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::Turn;
+use super::ExclusivePermit;
 use crate::Error;
 
 /// The response to a request about keys.
@@ -24,11 +24,11 @@ pub struct Deferred<T> {
     needs_turn: bool,
 }
 
-type Make<T> = dyn FnOnce(&IsWanted<'_>, Option<Turn>) -> Result<T, Error> + Send;
+type Make<T> = dyn FnOnce(&CancelCheck<'_>, Option<ExclusivePermit>) -> Result<T, Error> + Send;
 
 /// Returns whether the client still waits. The function that creates a response must call it often, and stop if it
 /// returns `false`.
-pub type IsWanted<'a> = dyn Fn() -> bool + 'a;
+pub type CancelCheck<'a> = dyn Fn() -> bool + 'a;
 
 impl<T> From<T> for Answer<T> {
     fn from(answer: T) -> Self {
@@ -55,7 +55,7 @@ impl<T: Send + 'static> Answer<T> {
     ///
     /// # Errors
     /// The errors of the request.
-    pub(crate) fn make(self, is_wanted: &IsWanted<'_>) -> Result<T, Error> {
+    pub(crate) fn make(self, is_wanted: &CancelCheck<'_>) -> Result<T, Error> {
         match self {
             Self::Ready(answer) => Ok(answer),
             Self::Deferred(deferred) => deferred.make(is_wanted, None),
@@ -68,7 +68,7 @@ impl<T: Send + 'static> Answer<T> {
         match self {
             Self::Ready(answer) => Answer::Ready(change(answer)),
             Self::Deferred(Deferred { make, has_changed, needs_turn }) => {
-                let make = move |is_wanted: &IsWanted<'_>, turn| make(is_wanted, turn).map(change);
+                let make = move |is_wanted: &CancelCheck<'_>, turn| make(is_wanted, turn).map(change);
                 Answer::Deferred(Deferred { make: Box::new(make), has_changed, needs_turn })
             }
         }
@@ -87,15 +87,15 @@ pub(crate) async fn complete<T: Send + 'static>(
 
 impl<T> Deferred<T> {
     /// Returns a response that `make` creates.
-    pub fn new(make: impl FnOnce(&IsWanted<'_>) -> Result<T, Error> + Send + 'static) -> Self {
-        let make = move |is_wanted: &IsWanted<'_>, _turn| make(is_wanted);
+    pub fn new(make: impl FnOnce(&CancelCheck<'_>) -> Result<T, Error> + Send + 'static) -> Self {
+        let make = move |is_wanted: &CancelCheck<'_>, _turn| make(is_wanted);
         Self { make: Box::new(make), has_changed: false, needs_turn: false }
     }
 
-    /// Returns a response that `make` creates in turn with others of this type. It gets its [`Turn`] before it needs
+    /// Returns a response that `make` creates in turn with others of this type. It gets its [`ExclusivePermit`] before it needs
     /// any memory or thread. `make` gets `None` if the request comes from this process.
     pub fn in_turn(
-        make: impl FnOnce(&IsWanted<'_>, Option<Turn>) -> Result<T, Error> + Send + 'static,
+        make: impl FnOnce(&CancelCheck<'_>, Option<ExclusivePermit>) -> Result<T, Error> + Send + 'static,
     ) -> Self {
         Self { make: Box::new(make), has_changed: false, needs_turn: true }
     }
@@ -110,7 +110,7 @@ impl<T> Deferred<T> {
     ///
     /// # Errors
     /// The errors of the request.
-    pub(crate) fn make(self, is_wanted: &IsWanted<'_>, turn: Option<Turn>) -> Result<T, Error> {
+    pub(crate) fn make(self, is_wanted: &CancelCheck<'_>, turn: Option<ExclusivePermit>) -> Result<T, Error> {
         let has_changed = self.has_changed;
         (self.make)(is_wanted, turn).map_err(|error| if has_changed { error.after_a_change() } else { error })
     }

@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
-use etcd_http::{StreamWaker, room};
+use etcd_http::{StreamWaker, wait_for_capacity};
 use etcd_watch::Response as Watched;
 use http::{HeaderMap, Response};
 use tokio::task::JoinHandle;
@@ -16,9 +16,9 @@ use tracing::warn;
 
 use super::Session;
 use super::encode::Encoder;
-use crate::api::{Call, Gate};
+use crate::api::{Call, LimitedStreamReader};
 use crate::body::RequestBody;
-use crate::grpc::{Body, Messages, Part, Parts, Rpc, decode, refuse};
+use crate::grpc::{Body, Chunk, ChunkSource, Messages, Rpc, decode, refuse};
 use crate::metrics::{Count as _, Ongoing};
 
 /// The approximate size of the chunks that are passed to the connection.
@@ -32,11 +32,15 @@ pub(crate) async fn watch(call: &Call, headers: &HeaderMap, body: &mut RequestBo
         Err(error) => return refuse(ongoing, error.into()),
     };
     let memory = session.memory.clone();
-    let requests = Messages::new(std::mem::take(body), call.options.receive_limit(), Gate::new(call.clone()));
+    let requests = Messages::new(
+        std::mem::take(body),
+        call.options.receive_limit(),
+        LimitedStreamReader::new(call.clone()),
+    );
     let task = tokio::spawn(drive(Arc::clone(&session), requests));
     let (batch, chunk) = (VecDeque::new(), BytesMut::new());
     let responses =
-        Responses { session, batch, chunk, room: None, task, ongoing, waker: StreamWaker::default() };
+        Responses { session, batch, chunk, capacity: None, task, ongoing, waker: StreamWaker::default() };
     responses.into_response().map(|body| body.counted(memory))
 }
 
@@ -79,7 +83,7 @@ struct Responses {
     batch: VecDeque<Watched>,
     chunk: BytesMut,
     /// Waits until the client has read other responses on its connection.
-    room: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
+    capacity: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     task: JoinHandle<()>,
     ongoing: Ongoing,
     waker: StreamWaker,
@@ -88,12 +92,14 @@ struct Responses {
 impl Responses {
     /// Waits while the client has too much unread data. Meanwhile, the events stay in the hub, which limits their size.
     fn poll_room(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        if self.room.is_none() && etcd_http::has_room() {
+        if self.capacity.is_none() && etcd_http::has_capacity() {
             return Poll::Ready(());
         }
-        let room = self.room.get_or_insert_with(|| Box::pin(async { while room().await.is_err() {} }));
-        ready!(room.as_mut().poll(context));
-        self.room = None;
+        let capacity = self
+            .capacity
+            .get_or_insert_with(|| Box::pin(async { while wait_for_capacity().await.is_err() {} }));
+        ready!(capacity.as_mut().poll(context));
+        self.capacity = None;
         Poll::Ready(())
     }
 
@@ -134,13 +140,13 @@ impl Responses {
     }
 }
 
-impl Parts for Responses {
-    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part> {
+impl ChunkSource for Responses {
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Chunk> {
         self.poll_chunk(context).map(|chunk| match chunk {
-            Ok(chunk) => Part::Bytes(chunk),
+            Ok(chunk) => Chunk::Bytes(chunk),
             Err(status) => {
                 self.ongoing.done(status.code());
-                Part::End(Err(status))
+                Chunk::End(Err(status))
             }
         })
     }

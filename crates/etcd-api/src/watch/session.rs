@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_proto::etcdserverpb::watch_create_request::FilterType;
 use etcd_proto::etcdserverpb::watch_request::RequestUnion;
 use etcd_proto::etcdserverpb::{WatchCreateRequest, WatchRequest};
@@ -154,7 +154,7 @@ impl Session {
             }
             return Poll::Ready(match ready!(polled) {
                 Ok(()) => {
-                    reach(Place::BeforeSendWatchResponse);
+                    reach(Failpoint::BeforeSendWatchResponse);
                     self.note(batch);
                     self.call.metrics.watches().count_sent(batch.iter().map(count_events).sum());
                     Ok(())

@@ -1,6 +1,6 @@
 //! Health, version and metrics over plain sockets.
 
-use etcd_api::{Error, Options, Surface};
+use etcd_api::{Error, Options, ServiceSet};
 use etcd_http::{Options as ServeOptions, Workers};
 use etcd_proto::etcdserverpb::AlarmMember;
 use tonic_health::pb::HealthCheckRequest;
@@ -127,14 +127,14 @@ async fn browsers_and_foreign_hosts() {
 
 #[tokio::test]
 async fn listeners_can_be_for_a_part_of_it() {
-    let server = Server::start_on(Surface::Metrics).await;
+    let server = Server::start_on(ServiceSet::Metrics).await;
     for path in ["/health", "/metrics", "/livez", "/readyz/linearizable_read"] {
         assert_eq!(http(server.address, "GET", path).await.status, 200, "{path}");
     }
     for path in ["/version", "/v3/kv/range", "/debug/vars"] {
         assert_eq!(http(server.address, "GET", path).await.status, 404, "{path}");
     }
-    let server = Server::start_on(Surface::Grpc).await;
+    let server = Server::start_on(ServiceSet::Grpc).await;
     let answer = http(server.address, "GET", "/health").await;
     assert_eq!((answer.status, answer.body.as_str()), (404, "HTTP is served at --listen-client-http-urls\n"));
     let mut health = HealthClient::new(server.channel().await);
@@ -144,7 +144,7 @@ async fn listeners_can_be_for_a_part_of_it() {
     server.api.set_serving(false).await;
     let served = health.check(request.clone()).await.expect("gRPC is served").into_inner();
     assert_eq!(served.status(), ServingStatus::NotServing);
-    let server = Server::start_on(Surface::Http).await;
+    let server = Server::start_on(ServiceSet::Http).await;
     assert_eq!(http(server.address, "GET", "/version").await.status, 200);
     let refused = HealthClient::new(server.channel().await).check(request).await.expect_err("no gRPC here");
     assert_eq!(refused.code(), tonic::Code::Unimplemented);

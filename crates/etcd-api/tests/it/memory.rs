@@ -11,7 +11,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use etcd_api::{
-    Access, Accounts, Answer, Caller, Deferred, Error, IsWanted, KeyspaceHash, Maintenance, MemberView,
+    Access, Accounts, Answer, Caller, CancelCheck, Deferred, Error, KeyspaceHash, Maintenance, MemberView,
     MembersError, Membership, RangeCursor, Replica, ReplicaStatus,
 };
 use etcd_membership::{Change, ChangeError, ClusterId, Member, MemberId};
@@ -91,7 +91,7 @@ impl Memory {
         let memory = self.clone();
         self.state().late += 1;
         let takes_turns = self.state().takes_turns;
-        let make = move |is_wanted: &IsWanted<'_>| {
+        let make = move |is_wanted: &CancelCheck<'_>| {
             let _busy = Busy::new(&memory);
             // While a key is stuck, this waits until the client has disconnected.
             while memory.state().stuck_key.is_some() {

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use etcd_api::metrics::{self, Metrics};
-use etcd_api::{Api, Options, Surface};
+use etcd_api::{Api, Options, ServiceSet};
 use etcd_http::{Options as ServeOptions, Workers, serve};
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
@@ -30,16 +30,16 @@ impl Server {
     }
 
     pub(crate) async fn start_with(options: Options, serve_options: ServeOptions, workers: &Workers) -> Self {
-        Self::start_at(Surface::All, options, serve_options, workers).await
+        Self::start_at(ServiceSet::All, options, serve_options, workers).await
     }
 
     /// Starts a server for a part of the API.
-    pub(crate) async fn start_on(surface: Surface) -> Self {
-        Self::start_at(surface, Options::default(), ServeOptions::default(), &Workers::default()).await
+    pub(crate) async fn start_on(services: ServiceSet) -> Self {
+        Self::start_at(services, Options::default(), ServeOptions::default(), &Workers::default()).await
     }
 
     async fn start_at(
-        surface: Surface,
+        services: ServiceSet,
         options: Options,
         serve_options: ServeOptions,
         workers: &Workers,
@@ -53,7 +53,7 @@ impl Server {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let address = listener.local_addr().expect("a bound listener has an address");
         let drain = CancellationToken::new();
-        let (workers, until, served) = (workers.clone(), drain.clone(), api.on(surface).into_service());
+        let (workers, until, served) = (workers.clone(), drain.clone(), api.on(services).into_service());
         let task = tokio::spawn(async move { serve(listener, served, serve_options, &workers, until).await });
         Self { address, memory, api, drain, task }
     }

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use etcd_auth::{Accounts, AuthError, Touched, password};
+use etcd_auth::{AuthError, AuthStore, Touched, password};
 use etcd_proto::etcdserverpb::{
     AuthRoleGrantPermissionRequest, AuthUserAddRequest, AuthUserChangePasswordRequest,
     InternalAuthenticateRequest,
@@ -53,7 +53,7 @@ impl AuthState {
     }
 }
 
-fn change(accounts: &mut Accounts, request: &AuthRequest, index: u64) -> Result<Touched, AuthError> {
+fn change(accounts: &mut AuthStore, request: &AuthRequest, index: u64) -> Result<Touched, AuthError> {
     match request {
         AuthRequest::Enable(_) => accounts.enable(),
         AuthRequest::Disable(_) => Ok(accounts.disable()),
@@ -77,7 +77,11 @@ fn change(accounts: &mut Accounts, request: &AuthRequest, index: u64) -> Result<
     }
 }
 
-fn add_user(accounts: &mut Accounts, request: &AuthUserAddRequest, index: u64) -> Result<Touched, AuthError> {
+fn add_user(
+    accounts: &mut AuthStore,
+    request: &AuthUserAddRequest,
+    index: u64,
+) -> Result<Touched, AuthError> {
     accounts.can_add_user(&request.name)?;
     let no_password = request.options.is_some_and(|options| options.no_password);
     let hash = if no_password {
@@ -89,7 +93,7 @@ fn add_user(accounts: &mut Accounts, request: &AuthUserAddRequest, index: u64) -
 }
 
 fn change_password(
-    accounts: &mut Accounts,
+    accounts: &mut AuthStore,
     request: &AuthUserChangePasswordRequest,
     index: u64,
 ) -> Result<Touched, AuthError> {
@@ -103,7 +107,7 @@ fn change_password(
 }
 
 fn grant_permission(
-    accounts: &mut Accounts,
+    accounts: &mut AuthStore,
     request: &AuthRoleGrantPermissionRequest,
 ) -> Result<Touched, AuthError> {
     let permission = request.perm.clone().ok_or(AuthError::PermissionNotGiven)?;

@@ -1,7 +1,7 @@
 //! Checks the permissions of log entries, with the users and roles at their position in the log.
 
 use bytes::Bytes;
-use etcd_auth::{Accounts, AuthError, Identity};
+use etcd_auth::{AuthError, AuthStore, Identity};
 use etcd_proto::etcdserverpb::{DeleteRangeRequest, PutRequest, RequestOp, TxnRequest, request_op};
 
 use super::AuthState;
@@ -73,7 +73,7 @@ impl AuthState {
     /// Checks a read-only transaction.
     ///
     /// # Errors
-    /// See [`Accounts::may_read`] and [`Accounts::may_write`].
+    /// See [`AuthStore::may_read`] and [`AuthStore::may_write`].
     pub fn permit_txn(
         &self,
         who: &Identity,
@@ -85,7 +85,7 @@ impl AuthState {
 }
 
 struct Check<'a> {
-    accounts: &'a Accounts,
+    accounts: &'a AuthStore,
     who: &'a Identity,
     lease_keys: LeaseKeys<'a>,
 }

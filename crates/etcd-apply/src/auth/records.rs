@@ -3,7 +3,7 @@
 use std::ops::{Bound, ControlFlow};
 
 use bytes::Bytes;
-use etcd_auth::{Accounts, Kind, Permission, Role, Touched, User};
+use etcd_auth::{AuthStore, Kind, Permission, Role, Touched, User};
 use etcd_proto::authpb;
 use etcd_proto::prost::{self, Message as _};
 use etcd_storage::{Batch, Bucket, Storage};
@@ -28,7 +28,7 @@ pub enum AuthLoadError {
     },
 }
 
-pub(super) fn load(storage: &Storage) -> Result<Accounts, AuthLoadError> {
+pub(super) fn load(storage: &Storage) -> Result<AuthStore, AuthLoadError> {
     let enabled = storage.get(Bucket::AUTH, ENABLED)?.as_deref() == Some(&[1]);
     let revision = match storage.get(Bucket::AUTH, REVISION)?.as_deref().map(<[u8; 8]>::try_from) {
         None => 0,
@@ -41,10 +41,10 @@ pub(super) fn load(storage: &Storage) -> Result<Accounts, AuthLoadError> {
     let roles = roles.into_iter().map(|role| role.ok_or_else(|| not_utf8(Bucket::AUTH_ROLES)));
     let users = users.collect::<Result<Vec<User>, _>>()?;
     let roles = roles.collect::<Result<Vec<Role>, _>>()?;
-    Ok(Accounts::restore(enabled, revision, users, roles))
+    Ok(AuthStore::restore(enabled, revision, users, roles))
 }
 
-pub(super) fn store(accounts: &Accounts, touched: &Touched, batch: &mut Batch) {
+pub(super) fn store(accounts: &AuthStore, touched: &Touched, batch: &mut Batch) {
     if touched.settings {
         let enabled: &[u8] = if accounts.is_enabled() { &[1] } else { &[0] };
         batch.put(Bucket::AUTH, Bytes::from_static(ENABLED), Bytes::from_static(enabled));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_proto::prost::bytes::Bytes;
 use etcd_proto::raftpb;
 
@@ -77,9 +77,9 @@ impl<M: StateMachine> ApplyThread<M> {
     }
 
     fn install(&mut self, snapshot: &raftpb::SnapshotMetadata) -> Result<(), Stop> {
-        reach(Place::RaftBeforeApplySnap);
+        reach(Failpoint::RaftBeforeApplySnap);
         self.machine.install(snapshot)?;
-        reach(Place::RaftAfterApplySnap);
+        reach(Failpoint::RaftAfterApplySnap);
         self.context.set_conf_state(snapshot.conf_state.clone().unwrap_or_default());
         self.checkpoints.restart(snapshot.index);
         self.tell(Control::Installed);

@@ -52,7 +52,7 @@ pub enum SubmitError {
 /// The error of transferring leadership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum HandOverError {
+pub enum TransferLeaderError {
     /// The member refuses the transfer.
     #[error("cannot transfer leadership")]
     Refused {
@@ -185,11 +185,11 @@ impl Raft {
     ///
     /// # Errors
     /// If this member is not the leader, `to` is not a voter, or the member stops.
-    pub async fn transfer_leader(&self, to: u64) -> Result<(), HandOverError> {
+    pub async fn transfer_leader(&self, to: u64) -> Result<(), TransferLeaderError> {
         let (reply, answer) = oneshot::channel();
-        self.control(Control::Transfer { to, reply }).map_err(|_| HandOverError::Stopped)?;
-        let outcome = answer.await.map_err(|_| HandOverError::Stopped)?;
-        outcome.map_err(|source| HandOverError::Refused { source })
+        self.control(Control::Transfer { to, reply }).map_err(|_| TransferLeaderError::Stopped)?;
+        let outcome = answer.await.map_err(|_| TransferLeaderError::Stopped)?;
+        outcome.map_err(|source| TransferLeaderError::Refused { source })
     }
 
     /// Returns the best voter for [`Raft::transfer_leader`]; see [`Core::successor`](crate::Core::successor).

@@ -1,4 +1,4 @@
-//! The `raft` thread, which owns the core. Short turns also run on other threads, see [`Turns`](super::turns::Turns).
+//! The `raft` thread, which owns the core. Short turns also run on other threads, see [`EventLoop`](super::event_loop::EventLoop).
 
 mod input;
 mod output;
@@ -13,20 +13,20 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use crossbeam_channel::Receiver;
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_proto::raftpb;
 use tokio::sync::oneshot;
 use tracing::warn;
 
-use super::announcer::Announcer;
 use super::apply_thread;
 use super::batcher::Batcher;
+use super::commit_notifier::CommitNotifier;
 use super::control::{Control, Inbound, Proposal};
+use super::event_loop::Handler;
 use super::options::Options;
 use super::outbox::Outbox;
 use super::pace::ReadPacer;
 use super::shared::{Awaited, Shared};
-use super::turns::Turn;
 use super::wal_thread;
 use crate::barrier::ReadBarrier;
 use crate::{Core, Persist};
@@ -71,12 +71,12 @@ pub(crate) struct RaftThread<S> {
     /// A round that waits for its snapshot to be installed. Until then, the core's outputs are not handled.
     pub(crate) installing: Option<Persist>,
     pub(crate) next_tick: Instant,
-    pub(crate) announcer: Announcer,
+    pub(crate) commit_notifier: CommitNotifier,
     pub(crate) batcher: Batcher,
     pub(crate) pace: ReadPacer,
 }
 
-impl<S: 'static> Turn for RaftThread<S> {
+impl<S: 'static> Handler for RaftThread<S> {
     fn is_long(&self) -> bool {
         self.usual_batch > SHORT || self.queues.inbound.len() + self.waiting_proposals() > SHORT
     }
@@ -88,7 +88,7 @@ impl<S: 'static> Turn for RaftThread<S> {
         let paced = self.pace.next_request_at();
         // Otherwise, inputs have arrived during the turn.
         self.may_rest(paced.is_some()).then(|| {
-            let others = [paced, self.announcer.due_at(), self.batcher.awaits().map(|(_, end)| end)];
+            let others = [paced, self.commit_notifier.due_at(), self.batcher.awaits().map(|(_, end)| end)];
             others.into_iter().flatten().fold(self.next_tick, Instant::min)
         })
     }
@@ -105,7 +105,7 @@ impl<S: 'static> RaftThread<S> {
     /// Runs until the member stops.
     pub(crate) fn run(self) {
         let shared = Arc::clone(&self.shared);
-        if let Err(panic) = shared.turns().run(Box::new(self), || shared.is_stopping()) {
+        if let Err(panic) = shared.event_loop().run(Box::new(self), || shared.is_stopping()) {
             resume_unwind(panic);
         }
     }
@@ -180,7 +180,7 @@ impl<S: 'static> RaftThread<S> {
 
     /// Sends a new commit index to the followers if no append has done so.
     fn announce(&mut self) {
-        if self.announcer.is_due(self.core.has_unannounced_commit(), Instant::now()) {
+        if self.commit_notifier.is_due(self.core.has_unannounced_commit(), Instant::now()) {
             self.core.announce_commit();
             self.handle_outputs();
         }
@@ -195,7 +195,7 @@ impl<S: 'static> RaftThread<S> {
         let persisted = self.shared.persisted.load(Ordering::Acquire);
         if self.rounds.front().is_some_and(|round| *round <= persisted) {
             while self.rounds.pop_front_if(|round| *round <= persisted).is_some() {}
-            reach(Place::RaftBeforeAdvance);
+            reach(Failpoint::RaftBeforeAdvance);
             self.core.persisted(persisted);
         }
         let applied = self.shared.applied.load(Ordering::Acquire);

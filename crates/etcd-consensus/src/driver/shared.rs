@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use tokio::sync::{Notify, watch};
 use tracing::error;
 
+use super::event_loop::{EventLoop, Panic};
 use super::metrics::Metrics;
-use super::turns::{Panic, Turns};
 use crate::Leadership;
 
 const NEVER: u64 = u64::MAX;
@@ -43,7 +43,7 @@ pub(crate) struct Shared {
     pub(crate) metrics: Metrics,
     stopping: AtomicBool,
     stopped: watch::Sender<Option<Arc<str>>>,
-    turns: Turns,
+    event_loop: EventLoop,
 }
 
 /// The inputs that need a turn at once. All others can wait for the next turn.
@@ -80,18 +80,18 @@ impl Shared {
             metrics: Metrics::default(),
             stopping: AtomicBool::new(false),
             stopped: watch::Sender::new(None),
-            turns: Turns::default(),
+            event_loop: EventLoop::default(),
         }
     }
 
     /// Returns the turns of the `raft` thread.
-    pub(crate) fn turns(&self) -> &Turns {
-        &self.turns
+    pub(crate) fn event_loop(&self) -> &EventLoop {
+        &self.event_loop
     }
 
     /// Wakes the `raft` thread for rare inputs.
     pub(crate) fn wake(&self) {
-        self.turns.wake();
+        self.event_loop.wake();
     }
 
     /// Sets which inputs need a turn. The caller must check for them once more afterwards, so that none are missed.
@@ -151,7 +151,7 @@ impl Shared {
 
     /// Runs a turn for inputs that the caller has queued or stored, or leaves it to another thread.
     pub(crate) fn notify(&self) {
-        if let Err(panic) = self.turns.notify() {
+        if let Err(panic) = self.event_loop.notify() {
             self.fail_after("a turn of the raft thread", panic);
         }
     }

@@ -10,10 +10,10 @@ use std::time::Instant;
 
 use etcd_wal::AppendError;
 
-use super::announcer::Announcer;
 use super::apply_thread::ApplyThread;
 use super::batcher::Batcher;
 use super::checkpoint::Checkpoints;
+use super::commit_notifier::CommitNotifier;
 use super::control::Control;
 use super::handle::{Inner, Raft};
 use super::log::{Log, Round};
@@ -161,7 +161,7 @@ impl Prepared {
             rounds: VecDeque::new(),
             installing: None,
             next_tick: Instant::now() + options.tick,
-            announcer: Announcer::default(),
+            commit_notifier: CommitNotifier::default(),
             batcher: Batcher::default(),
             pace: ReadPacer::new(options.tick),
             options,

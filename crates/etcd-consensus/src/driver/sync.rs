@@ -1,4 +1,4 @@
-//! The primitives of [`turns`](super::turns). `tests/loom.rs` replaces them by those of loom.
+//! The primitives of [`event_loop`](super::event_loop). `tests/loom.rs` replaces them by those of loom.
 
 pub(super) use std::sync::atomic::{AtomicBool, fence};
 pub(super) use std::sync::{Mutex, MutexGuard};

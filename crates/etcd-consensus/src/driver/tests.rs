@@ -351,7 +351,7 @@ async fn callers_do_not_wait_for_a_stopped_member() {
         for waiter in waiting {
             assert_eq!(waiter.await.unwrap().1, Err(SubmitError::Stopped));
         }
-        assert_eq!(raft.transfer_leader(2).await, Err(crate::HandOverError::Stopped));
+        assert_eq!(raft.transfer_leader(2).await, Err(crate::TransferLeaderError::Stopped));
     }
 }
 

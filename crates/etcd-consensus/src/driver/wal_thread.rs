@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::Instant;
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use etcd_proto::raftpb;
 use etcd_wal::AppendError;
 use tracing::{info, warn};
@@ -75,9 +75,9 @@ impl<L: Log, S: 'static> WalThread<L, S> {
         let must_sync = rounds.iter().any(|persist| persist.must_sync);
         if must_sync {
             let parts: Vec<_> = rounds.iter().map(part).collect();
-            reach(Place::RaftBeforeSave);
+            reach(Failpoint::RaftBeforeSave);
             self.append(&parts, true)?;
-            reach(Place::RaftAfterSave);
+            reach(Failpoint::RaftAfterSave);
         }
         self.shared.metrics.rounds.add(rounds.len() as u64);
         // Report first, then send: no answer may reach the `raft` thread before it knows that the round is
@@ -85,7 +85,7 @@ impl<L: Log, S: 'static> WalThread<L, S> {
         self.shared.report_persisted(newest);
         let messages: Vec<_> = rounds.into_iter().flat_map(|persist| persist.messages_after).collect();
         if !messages.is_empty() {
-            reach(Place::RaftBeforeFollowerSend);
+            reach(Failpoint::RaftBeforeFollowerSend);
             self.outbox.send(messages);
         }
         Ok(())
@@ -104,20 +104,20 @@ impl<L: Log, S: 'static> WalThread<L, S> {
         if hard_state.is_some() {
             self.append(&[Round { entries: &[], hard_state }], false)?;
         }
-        reach_if_received(Place::RaftBeforeSaveSnap);
-        reach(Place::RaftBeforeWALSaveSnaphot);
+        reach_if_received(Failpoint::RaftBeforeSaveSnap);
+        reach(Failpoint::RaftBeforeWALSaveSnaphot);
         let started = Instant::now();
         let saved = self.log.save_mark(mark).map_err(|error| stop(&error))?;
         self.shared.metrics.mark.observe(started.elapsed());
         if let Some(took) = saved.sync {
             self.shared.metrics.mark_fsync.observe(took);
         }
-        reach_if_received(Place::RaftAfterSaveSnap);
+        reach_if_received(Failpoint::RaftAfterSaveSnap);
         info!(snapshot_index = mark.index, snapshot_term = mark.term, "saved snapshot to disk");
         if let Err(error) = self.log.release_to(mark.index) {
             warn!(index = mark.index, %error, "could not release the log");
         }
-        reach_if_received(Place::RaftAfterWALRelease);
+        reach_if_received(Failpoint::RaftAfterWALRelease);
         Ok(())
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use etcd_discovery::{DiscoveryError, Found, V2Options, join_v2};
+use etcd_discovery::{DiscoveredCluster, DiscoveryError, V2Options, join_v2};
 use etcd_it::{Scratch, server};
 use etcd_testkit::DiscoveryService;
 use tokio::task::JoinSet;
@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use crate::service::Service;
 
 /// Lets fifty members join at the same time. Returns their results.
-fn all_join(url: &str) -> Vec<Result<Found, DiscoveryError>> {
+fn all_join(url: &str) -> Vec<Result<DiscoveredCluster, DiscoveryError>> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
     runtime.unwrap().block_on(async {
         let mut members = JoinSet::new();
@@ -29,7 +29,7 @@ fn all_join(url: &str) -> Vec<Result<Found, DiscoveryError>> {
 }
 
 /// Checks that five clients are members of the same cluster, and 45 got the error that it is full.
-fn assert_five_are_in(outcomes: &[Result<Found, DiscoveryError>]) {
+fn assert_five_are_in(outcomes: &[Result<DiscoveredCluster, DiscoveryError>]) {
     let mut full = 0;
     let mut clusters = BTreeMap::new();
     for outcome in outcomes {

@@ -15,7 +15,7 @@ use etcd_membership::Urls;
 
 use self::answer::{Answer, KeysError};
 use self::http::{Http, Reply};
-use crate::entry::{Entry, Found, Local};
+use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::{DiscoveryError, shorten};
 use crate::join::{Registry, join, parse_size};
 use crate::options::V2Options;
@@ -36,7 +36,11 @@ const PLAIN: &[(&str, &str)] = &[("quorum", "false"), ("recursive", "false"), ("
 /// # Errors
 /// [`DiscoveryError`]. After most errors, this member can no longer use the token. Exceptions are `Timeout`,
 /// and a service that was never reached.
-pub async fn join_v2(options: &V2Options, name: &str, peer_urls: &Urls) -> Result<Found, DiscoveryError> {
+pub async fn join_v2(
+    options: &V2Options,
+    name: &str,
+    peer_urls: &Urls,
+) -> Result<DiscoveredCluster, DiscoveryError> {
     let local = Local::new(name, peer_urls, &options.url)?;
     let http = Http::new(options)?;
     let mut registry = V2 { http, wait_timeout: options.wait_timeout, may_be_registered: false };

@@ -18,7 +18,7 @@ use etcd_proto::mvccpb::KeyValue;
 use tracing::warn;
 
 use self::service::Service;
-use crate::entry::{Entry, Found, Local, check};
+use crate::entry::{DiscoveredCluster, Entry, Local, check};
 use crate::error::{DiscoveryError, shorten};
 use crate::join::{Registry, join, parse_size};
 use crate::options::V3Options;
@@ -31,7 +31,11 @@ use crate::retry::Failure;
 ///
 /// # Errors
 /// [`DiscoveryError`]
-pub async fn join_v3(options: &V3Options, name: &str, peer_urls: &Urls) -> Result<Found, DiscoveryError> {
+pub async fn join_v3(
+    options: &V3Options,
+    name: &str,
+    peer_urls: &Urls,
+) -> Result<DiscoveredCluster, DiscoveryError> {
     let local = Local::new(name, peer_urls, &options.token)?;
     let service = Service::new(options)?;
     let keys = Keys { prefix: format!("/_etcd/registry/{}/", options.token) };

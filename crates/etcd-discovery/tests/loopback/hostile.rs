@@ -9,7 +9,7 @@ use etcd_discovery::DiscoveryError;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 
-use crate::keys::{Keys, NoPauses, join, url, with_short_timeout, without_pauses};
+use crate::keys::{Keys, NoSleep, join, url, with_short_timeout, without_pauses};
 
 async fn error_of(keys: &Arc<Keys>) -> DiscoveryError {
     join(&without_pauses(&keys.serve().await), 0).await.unwrap_err()
@@ -44,7 +44,7 @@ async fn errors_for_a_while() {
         };
         Some((status, "<html>").into_response())
     });
-    let pauses = Arc::new(NoPauses::default());
+    let pauses = Arc::new(NoSleep::default());
     let mut options = without_pauses(&keys.serve().await);
     options.pauses = pauses.clone();
     assert_eq!(join(&options, 0).await.unwrap().members.len(), 1);
@@ -59,7 +59,7 @@ async fn a_service_that_starts_late() {
     /// Opens the port at the third pause.
     #[derive(Debug)]
     struct Late(std::net::SocketAddr, Mutex<Vec<u64>>);
-    impl etcd_discovery::Pauses for Late {
+    impl etcd_discovery::Sleeper for Late {
         fn pause(&self, length: std::time::Duration) -> std::pin::Pin<Box<dyn Future<Output = ()> + Send>> {
             let mut pauses = self.1.lock().unwrap();
             pauses.push(length.as_secs());
@@ -133,7 +133,7 @@ async fn endless_headers() {
     let mut options = with_short_timeout(
         &raw(b"HTTP/1.1 200 OK\r\nx: xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx\r\n", true).await,
     );
-    let pauses = Arc::new(NoPauses::default());
+    let pauses = Arc::new(NoSleep::default());
     options.pauses = pauses.clone();
     let joined = tokio::spawn(async move { join(&options, 0).await });
     while pauses.0.lock().unwrap().is_empty() && !joined.is_finished() {
@@ -246,7 +246,7 @@ async fn a_duplicate_id_and_a_lost_answer() {
 async fn waits_that_end_at_once() {
     let keys = Keys::with("2", |_, _| None);
     let url = keys.serve().await;
-    let pauses = Arc::new(NoPauses::default());
+    let pauses = Arc::new(NoSleep::default());
     let front = Keys::with("2", {
         let waits = AtomicUsize::new(0);
         let (there, keys) = (url.clone(), keys.clone());

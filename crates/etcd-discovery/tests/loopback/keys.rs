@@ -10,7 +10,7 @@ use axum::body::Bytes;
 use axum::extract::Request;
 use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use etcd_discovery::{DiscoveryError, Found, Pauses, V2Options, join_v2};
+use etcd_discovery::{DiscoveredCluster, DiscoveryError, Sleeper, V2Options, join_v2};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
@@ -146,7 +146,7 @@ pub(crate) fn member(n: usize) -> (String, etcd_membership::Urls) {
 pub(crate) fn without_pauses(url: &str) -> V2Options {
     let mut options = V2Options::new(url);
     options.request_timeout = Duration::from_secs(60);
-    options.pauses = Arc::new(NoPauses::default());
+    options.pauses = Arc::new(NoSleep::default());
     options
 }
 
@@ -157,16 +157,16 @@ pub(crate) fn with_short_timeout(url: &str) -> V2Options {
     options
 }
 
-pub(crate) async fn join(options: &V2Options, n: usize) -> Result<Found, DiscoveryError> {
+pub(crate) async fn join(options: &V2Options, n: usize) -> Result<DiscoveredCluster, DiscoveryError> {
     let (name, urls) = member(n);
     join_v2(options, &name, &urls).await
 }
 
 /// Pauses that take no time and are recorded.
 #[derive(Debug, Default)]
-pub(crate) struct NoPauses(pub(crate) Mutex<Vec<u64>>);
+pub(crate) struct NoSleep(pub(crate) Mutex<Vec<u64>>);
 
-impl Pauses for NoPauses {
+impl Sleeper for NoSleep {
     fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         self.0.lock().unwrap().push(length.as_secs());
         Box::pin(tokio::task::yield_now())

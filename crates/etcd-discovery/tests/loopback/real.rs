@@ -5,12 +5,12 @@ use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
-use etcd_discovery::{DiscoveryError, Found, Password, V2Options, V3Options, join_v2, join_v3};
+use etcd_discovery::{DiscoveredCluster, DiscoveryError, Password, V2Options, V3Options, join_v2, join_v3};
 use etcd_membership::Urls;
 use etcd_proto::etcdserverpb::PutRequest;
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 
-use crate::keys::{NoPauses, member};
+use crate::keys::{NoSleep, member};
 
 /// A Go etcd cluster of one member with the v2 API.
 struct Go {
@@ -90,10 +90,10 @@ fn v3(go: &Go, token: &str) -> V3Options {
 }
 
 /// Lets `count` members join at the same time, and returns their results.
-async fn all<F, O>(count: usize, join: F) -> Vec<Result<Found, DiscoveryError>>
+async fn all<F, O>(count: usize, join: F) -> Vec<Result<DiscoveredCluster, DiscoveryError>>
 where
     F: Fn(String, Urls) -> O,
-    O: Future<Output = Result<Found, DiscoveryError>> + Send + 'static,
+    O: Future<Output = Result<DiscoveredCluster, DiscoveryError>> + Send + 'static,
 {
     let mut tasks = tokio::task::JoinSet::new();
     for n in 0..count {
@@ -103,8 +103,9 @@ where
     tasks.join_all().await
 }
 
-fn assert_one_cluster(outcomes: &[Result<Found, DiscoveryError>], size: usize) {
-    let found: Vec<&Found> = outcomes.iter().filter_map(|outcome| outcome.as_ref().ok()).collect();
+fn assert_one_cluster(outcomes: &[Result<DiscoveredCluster, DiscoveryError>], size: usize) {
+    let found: Vec<&DiscoveredCluster> =
+        outcomes.iter().filter_map(|outcome| outcome.as_ref().ok()).collect();
     assert_eq!(found.len(), size);
     assert!(found.iter().all(|one| one.members == found[0].members && one.members.len() == size));
     let full = outcomes.iter().filter(|outcome| matches!(outcome, Err(DiscoveryError::Full { .. })));
@@ -175,7 +176,7 @@ async fn v3_keys_and_answers() {
 #[tokio::test]
 async fn v3_without_a_service() {
     let mut options = V3Options::new("t", ["127.0.0.1:1", "http://[::1]:1"]);
-    let pauses = Arc::new(NoPauses::default());
+    let pauses = Arc::new(NoSleep::default());
     options.pauses = pauses.clone();
     let joined = tokio::spawn(async move {
         let (name, urls) = member(0);

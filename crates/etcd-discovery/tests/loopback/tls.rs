@@ -12,7 +12,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use crate::keys::{Keys, NoPauses, join, without_pauses};
+use crate::keys::{Keys, NoSleep, join, without_pauses};
 
 /// A service for one member, with a certificate for 127.0.0.1.
 pub(crate) struct Https {
@@ -107,7 +107,7 @@ async fn certificates_that_are_not_trusted() {
         let mut options = without_pauses(&https.url);
         let trusts = if stranger { Https::start(false).await } else { https };
         options.tls = Some(trusts.client(false));
-        let pauses = Arc::new(NoPauses::default());
+        let pauses = Arc::new(NoSleep::default());
         options.pauses = pauses.clone();
         let joined = tokio::spawn(async move { join(&options, 0).await });
         while pauses.0.lock().unwrap().len() < 3 {

@@ -7,17 +7,17 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 
-use crate::unread::Unread;
+use crate::backpressure::Backpressure;
 
 /// A body that drops a guard after it was sent.
 pub(super) struct Guarded<B, G> {
     body: B,
-    unread: Arc<Unread>,
+    unread: Arc<Backpressure>,
     _guard: G,
 }
 
 impl<B, G> Guarded<B, G> {
-    pub(super) const fn new(body: B, unread: Arc<Unread>, guard: G) -> Self {
+    pub(super) const fn new(body: B, unread: Arc<Backpressure>, guard: G) -> Self {
         Self { body, unread, _guard: guard }
     }
 }

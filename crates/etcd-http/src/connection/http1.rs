@@ -16,11 +16,11 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 
 use super::guarded::Guarded;
 use super::{Graceful, Port, Stream};
+use crate::backpressure::Backpressure;
 use crate::client::Client;
 use crate::host;
 use crate::service::Service;
 use crate::slots::{OpenRequest, SharedSlot};
-use crate::unread::Unread;
 
 impl<S: Service> Port<S> {
     pub(super) fn http1<T: Stream>(
@@ -28,7 +28,7 @@ impl<S: Service> Port<S> {
         client: Client,
         stream: T,
         shared_slot: Option<Arc<SharedSlot>>,
-        unread: Arc<Unread>,
+        unread: Arc<Backpressure>,
     ) -> impl Graceful + use<S, T> {
         let service = self.service.clone();
         let answer = service_fn(move |request| match host::check(&request) {

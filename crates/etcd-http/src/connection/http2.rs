@@ -14,14 +14,14 @@ use hyper_util::server::graceful::GracefulConnection;
 use super::guarded::Guarded;
 use super::{Graceful, Port, Stream};
 use crate::authority::AuthorityRewriter;
+use crate::backpressure::Backpressure;
 use crate::client::Client;
-use crate::layer::{JoinedWrites, Layered};
+use crate::layer::{Layered, WriteCoalescer};
 use crate::options::Http2Options;
 use crate::pings::{OpenCalls, PingLimiter};
 use crate::service::Service;
 use crate::slots::{OpenRequest, SharedSlot};
 use crate::streams::Streams;
-use crate::unread::Unread;
 
 /// The number of unread bytes that a client may send on one stream.
 const STREAM_WINDOW: u32 = 1 << 20;
@@ -38,7 +38,7 @@ impl<S: Service> Port<S> {
         client: Client,
         stream: T,
         shared_slot: Option<Arc<SharedSlot>>,
-        unread: Arc<Unread>,
+        unread: Arc<Backpressure>,
         options: &Http2Options,
     ) -> impl Graceful + use<S, T> {
         let service = self.service.clone();
@@ -54,7 +54,7 @@ impl<S: Service> Port<S> {
         });
         let max_header_bytes = self.options.max_header_bytes.max(8 << 10);
         let stream = Layered::new(stream, AuthorityRewriter::new(max_header_bytes));
-        let stream = Layered::new(stream, JoinedWrites::default());
+        let stream = Layered::new(stream, WriteCoalescer::default());
         let mut builder = http2::Builder::new(Streams(unread));
         builder
             .timer(TokioTimer::new())

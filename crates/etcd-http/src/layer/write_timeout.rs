@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::Layer;
+use super::IoLayer;
 
 /// Fails a write if the other side accepts no bytes for some time.
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl WriteTimeout {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for WriteTimeout {
+impl<S: AsyncRead + AsyncWrite + Unpin> IoLayer<S> for WriteTimeout {
     fn poll_write(
         &mut self,
         stream: &mut S,

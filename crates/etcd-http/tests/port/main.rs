@@ -2,9 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "helpers of tests, outside of test functions")]
 
+mod backpressure;
 mod client;
 mod full;
 mod http1;
 mod port;
 mod tls;
-mod unread;

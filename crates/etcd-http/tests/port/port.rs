@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use etcd_http::{Client, Options, Service, Workers, room, serve};
+use etcd_http::{Client, Options, Service, Workers, serve, wait_for_capacity};
 use http::{Request, Response};
 use http_body_util::Full;
 use hyper::body::Incoming;
@@ -41,7 +41,7 @@ impl Service for Page {
                 std::future::pending::<()>().await;
             }
             if let Some(large) = large {
-                room().await.unwrap();
+                wait_for_capacity().await.unwrap();
                 large.fetch_add(1, Ordering::Relaxed);
                 return Response::new(Full::from(vec![0; LARGE]));
             }

@@ -17,7 +17,7 @@ use etcd_storage::{Bucket, receive};
 use proptest::prelude::*;
 
 use super::{Fixture, read_both_ways};
-use crate::{Budget, RangeError, Unread, VisitRow, WriteError, hash_rows};
+use crate::{Budget, LazyResponse, RangeError, VisitRow, WriteError, hash_rows};
 
 #[derive(Debug, Clone)]
 enum Op {
@@ -79,7 +79,7 @@ struct Expected {
 
 /// Returns a check that reads a response and compares it.
 fn answers_with<T: Default + PartialEq + std::fmt::Debug + 'static>(
-    mut unread: Unread<T>,
+    mut unread: LazyResponse<T>,
     expected: T,
 ) -> Box<dyn FnOnce()> {
     Box::new(move || assert_eq!(unread.read(&mut Budget::unlimited()).unwrap(), expected))

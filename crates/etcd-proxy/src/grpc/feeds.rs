@@ -60,13 +60,13 @@ struct Group {
     target: Target,
     feeds: Feeds,
     /// The oldest one first.
-    open: Mutex<Vec<Weak<Feed>>>,
+    open: Mutex<Vec<Weak<WatchBroadcast>>>,
     /// Held while the first feed is being opened, so that other watchers can join it.
     opening: tokio::sync::Mutex<()>,
 }
 
 /// One watch on a member.
-struct Feed {
+struct WatchBroadcast {
     group: Arc<Group>,
     state: Arc<Mutex<State>>,
     /// Further requests to the member.
@@ -85,7 +85,7 @@ struct State {
 
 /// The place of one watcher in a feed.
 pub(super) struct Subscription {
-    feed: Arc<Feed>,
+    feed: Arc<WatchBroadcast>,
     responses: broadcast::Receiver<Arc<WatchResponse>>,
     /// The header of the response that confirms the watcher.
     pub(super) header: ResponseHeader,
@@ -209,7 +209,8 @@ impl Feeds {
         let state = State { sender: Some(sender), header, next: first, watchers: 1 };
         let state = Arc::new(Mutex::new(state));
         let task = tokio::spawn(run(responses, Arc::clone(&state), self.clone()));
-        let feed = Arc::new(Feed { group: Arc::clone(group), state, requests, task: task.abort_handle() });
+        let feed =
+            Arc::new(WatchBroadcast { group: Arc::clone(group), state, requests, task: task.abort_handle() });
         let mut open = group.open.lock();
         open.retain(|feed| feed.strong_count() > 0);
         open.push(Arc::downgrade(&feed));
@@ -262,7 +263,7 @@ impl Group {
     }
 
     /// Joins a feed that has not passed revision `first`. If `current` is a feed, only older ones are considered.
-    fn join(&self, first: i64, current: Option<&Arc<Feed>>) -> Option<Subscription> {
+    fn join(&self, first: i64, current: Option<&Arc<WatchBroadcast>>) -> Option<Subscription> {
         let open: Vec<_> = self.open.lock().iter().filter_map(Weak::upgrade).collect();
         let others = open.iter().take_while(|feed| current.is_none_or(|current| !Arc::ptr_eq(feed, current)));
         others.into_iter().find_map(|feed| {
@@ -288,7 +289,7 @@ impl Drop for Group {
     }
 }
 
-impl Drop for Feed {
+impl Drop for WatchBroadcast {
     fn drop(&mut self) {
         self.task.abort();
     }

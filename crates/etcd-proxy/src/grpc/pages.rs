@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use etcd_http::{Client, Encoding, Routes, Service, long_work};
+use etcd_http::{Client, Encoding, Routes, Service, run_cpu_bound};
 use etcd_metrics::{CONTENT_TYPE, page};
 use futures_util::future::{Either, FutureExt as _};
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
@@ -114,7 +114,7 @@ fn health(checked: Result<(), String>) -> Response<Body> {
 }
 
 async fn metrics(page: Bytes, encoding: Encoding) -> Response<Body> {
-    match spawn_blocking(move || long_work(|| encoding.encode(page))).await {
+    match spawn_blocking(move || run_cpu_bound(|| encoding.encode(page))).await {
         Ok(page) => {
             let mut response = respond(StatusCode::OK, CONTENT_TYPE, page);
             response.headers_mut().extend(encoding.headers());

@@ -79,7 +79,7 @@ impl Accounts for ServerReplica {
 
     async fn users(&self, caller: &Caller) -> Result<Vec<String>, Error> {
         self.barrier(false).await?;
-        self.check(caller, etcd_auth::Accounts::may_administer).await?;
+        self.check(caller, etcd_auth::AuthStore::may_administer).await?;
         Ok(self.authenticator().state.get().users().map(|user| user.name.clone()).collect())
     }
 
@@ -100,7 +100,7 @@ impl Accounts for ServerReplica {
 
     async fn roles(&self, caller: &Caller) -> Result<Vec<String>, Error> {
         self.barrier(false).await?;
-        self.check(caller, etcd_auth::Accounts::may_administer).await?;
+        self.check(caller, etcd_auth::AuthStore::may_administer).await?;
         Ok(self.authenticator().state.get().roles().map(|role| role.name.clone()).collect())
     }
 }
@@ -168,7 +168,7 @@ impl ServerReplica {
             // The permission may have been granted a moment ago.
             self.barrier(false).await?;
         }
-        self.check(caller, etcd_auth::Accounts::may_administer).await.map(drop)
+        self.check(caller, etcd_auth::AuthStore::may_administer).await.map(drop)
     }
 }
 

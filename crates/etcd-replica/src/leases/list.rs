@@ -1,6 +1,6 @@
 //! Lists leases and their keys. There may be millions, so they are read in parts or on a thread for blocking work.
 
-use etcd_api::{Answer, Caller, Deferred, Error, IsWanted};
+use etcd_api::{Answer, Caller, CancelCheck, Deferred, Error};
 use etcd_auth::Identity;
 use etcd_lease::LeaseId;
 use etcd_mvcc::{Budget, RangeError};
@@ -8,7 +8,7 @@ use etcd_proto::etcdserverpb::LeaseTimeToLiveResponse;
 
 use crate::auth::auth_error;
 use crate::replica::ServerReplica;
-use crate::replica::answers::room;
+use crate::replica::answers::wait_for_capacity;
 
 /// The number of keys that are copied at once. The apply thread waits meanwhile.
 const PART: usize = 1000;
@@ -69,7 +69,7 @@ impl ServerReplica {
     /// # Source
     /// etcd `server/etcdserver/v3_server.go` checkLeaseLeases.
     pub(crate) async fn list_leases(&self, caller: &Caller) -> Result<Answer<Vec<i64>>, Error> {
-        room().await?;
+        wait_for_capacity().await?;
         let who = self.check(caller, |_, _| Ok(())).await?;
         self.require_user(who.as_ref())?;
         let count = self.leases().lessor.lock().len();
@@ -80,7 +80,7 @@ impl ServerReplica {
         Ok(Answer::Deferred(Deferred::new(move |is_wanted| replica.lease_ids(who.as_ref(), is_wanted))))
     }
 
-    fn lease_ids(&self, who: Option<&Identity>, is_wanted: &IsWanted<'_>) -> Result<Vec<i64>, Error> {
+    fn lease_ids(&self, who: Option<&Identity>, is_wanted: &CancelCheck<'_>) -> Result<Vec<i64>, Error> {
         let leases = self.leases();
         let mut found = leases.lessor.lock().deadlines(leases.now());
         found.sort_unstable();

@@ -1,7 +1,7 @@
 //! Requests for leases between members. Only the leader measures the time of leases.
 
 use async_trait::async_trait;
-use etcd_failpoints::{Place, reach_async};
+use etcd_failpoints::{Failpoint, reach_async};
 use etcd_lease::LeaseId;
 use etcd_mvcc::Budget;
 use etcd_proto::etcdserverpb::LeaseTimeToLiveResponse;
@@ -68,12 +68,12 @@ impl LeaseNode for ServerReplica {
     }
 
     async fn try_renew(&self, id: i64) -> Option<i64> {
-        reach_async(Place::BeforeServeHTTPLeaseRenew).await;
+        reach_async(Failpoint::BeforeServeHTTPLeaseRenew).await;
         self.renew_at_once(id).await
     }
 
     async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaseRefusal> {
-        let mut found = self.time_to_live_here(id, Place::BeforeLookupWhenForwardLeaseTimeToLive).await?;
+        let mut found = self.time_to_live_here(id, Failpoint::BeforeLookupWhenForwardLeaseTimeToLive).await?;
         if keys {
             let keys = self.lease_keys(LeaseId::new(id), &mut Budget::unlimited());
             found.keys = keys.map_err(|_unlimited| LeaseRefusal::Behind)?.ok_or(LeaseRefusal::NotFound)?;

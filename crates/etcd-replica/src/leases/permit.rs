@@ -1,7 +1,7 @@
 //! Permissions for requests about leases.
 
 use etcd_api::{Caller, Error};
-use etcd_auth::{Accounts, AuthError, Identity};
+use etcd_auth::{AuthError, AuthStore, Identity};
 
 use crate::replica::ServerReplica;
 
@@ -35,7 +35,7 @@ impl ServerReplica {
     }
 
     /// Checks that a user may read all keys of a lease.
-    pub(crate) fn may_read_keys(&self, users: &Accounts, who: &Identity, id: i64) -> Result<(), AuthError> {
+    pub(crate) fn may_read_keys(&self, users: &AuthStore, who: &Identity, id: i64) -> Result<(), AuthError> {
         if users.may_administer(who).is_ok() {
             return Ok(());
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use etcd_api::{Caller, Error};
 use etcd_apply::Request;
-use etcd_failpoints::{Place, reach_async};
+use etcd_failpoints::{Failpoint, reach_async};
 use etcd_membership::MemberId;
 use etcd_proto::membershippb::{Attributes, ClusterMemberAttrSetRequest};
 use tracing::{info, warn};
@@ -26,7 +26,7 @@ pub(crate) async fn publish(
 ) -> Result<(), Error> {
     let attributes = Attributes { name: name.to_owned(), client_urls: client_urls.to_vec() };
     let request = ClusterMemberAttrSetRequest { member_id: id.get(), member_attributes: Some(attributes) };
-    reach_async(Place::BeforePublishing).await;
+    reach_async(Failpoint::BeforePublishing).await;
     loop {
         match replica.propose(&Caller::Anonymous, Request::ClusterMemberAttrSet(request.clone())).await {
             Ok(_) => {

@@ -7,11 +7,11 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use etcd_api::{Answer, Caller, Deferred, Error, IsWanted, Turn};
+use etcd_api::{Answer, Caller, CancelCheck, Deferred, Error, ExclusivePermit};
 use etcd_apply::{Request, Response};
 use etcd_auth::Identity;
-use etcd_http::long_work;
-use etcd_mvcc::{Budget, RangeError, Unread};
+use etcd_http::run_cpu_bound;
+use etcd_mvcc::{Budget, LazyResponse, RangeError};
 use etcd_proto::etcdserverpb::TxnRequest;
 use etcd_proto::etcdserverpb::request_op::Request as Operation;
 use tokio::runtime::Handle;
@@ -86,10 +86,10 @@ impl ServerReplica {
     /// Reads the rows that the response to a write contains.
     pub(crate) async fn read_after_write<T: Default + Send + 'static>(
         &self,
-        mut unread: Unread<T>,
+        mut unread: LazyResponse<T>,
     ) -> Result<Answer<T>, Error> {
         if unread.has_reads() {
-            room().await.map_err(Error::after_a_change)?;
+            wait_for_capacity().await.map_err(Error::after_a_change)?;
         }
         match self.read(None, move |_, budget| unread.read(budget)) {
             Ok(Answer::Deferred(deferred)) => Ok(Answer::Deferred(deferred.after_a_change())),
@@ -155,10 +155,10 @@ impl ServerReplica {
         rows: Rows,
         reads: TxnRequest,
         request: Request,
-        unread: fn(Response) -> Result<Unread<T>, Error>,
+        unread: fn(Response) -> Result<LazyResponse<T>, Error>,
     ) -> Answer<T> {
         let (replica, caller, runtime) = (self.clone(), caller.clone(), Handle::current());
-        let write = move |is_wanted: &IsWanted<'_>, turn: Option<Turn>| {
+        let write = move |is_wanted: &CancelCheck<'_>, turn: Option<ExclusivePermit>| {
             // This member may be behind the leader. The keys may already be deleted.
             runtime.block_on(replica.barrier(false))?;
             let begun = Instant::now();
@@ -182,7 +182,7 @@ impl ServerReplica {
     ///
     /// # Errors
     /// If the response would be too large, or if the compares read too many keys.
-    fn check_size(&self, request: &TxnRequest, is_wanted: &IsWanted<'_>) -> Result<usize, Error> {
+    fn check_size(&self, request: &TxnRequest, is_wanted: &CancelCheck<'_>) -> Result<usize, Error> {
         let mut compares = Budget::new(COMPARED_KEYS, ANSWER_BYTES, is_wanted);
         let checked = self
             .read_deferred(is_wanted, |answer| self.0.store.check_txn_budget(request, &mut compares, answer));
@@ -195,13 +195,13 @@ impl ServerReplica {
     /// Reads until the client disconnects, or until the request times out.
     fn read_deferred<T>(
         &self,
-        is_wanted: &IsWanted<'_>,
+        is_wanted: &CancelCheck<'_>,
         read: impl FnOnce(&mut Budget<'_>) -> Result<T, RangeError>,
     ) -> Result<T, Error> {
         let (begun, limit) = (Instant::now(), self.request_timeout());
         let is_in_time = || begun.elapsed() < limit;
         let is_needed = || is_wanted() && is_in_time();
-        let read = long_work(|| read(&mut Budget::new(usize::MAX, ANSWER_BYTES, &is_needed)));
+        let read = run_cpu_bound(|| read(&mut Budget::new(usize::MAX, ANSWER_BYTES, &is_needed)));
         read.map_err(|error| match error {
             RangeError::Abandoned if !is_in_time() => Error::Timeout,
             error => range_error(error),
@@ -213,8 +213,8 @@ impl ServerReplica {
 ///
 /// # Errors
 /// `TooManyRequests` if the client does not read them.
-pub(crate) async fn room() -> Result<(), Error> {
-    etcd_http::room().await.map_err(|_slow_client| Error::TooManyRequests)
+pub(crate) async fn wait_for_capacity() -> Result<(), Error> {
+    etcd_http::wait_for_capacity().await.map_err(|_slow_client| Error::TooManyRequests)
 }
 
 fn small() -> Budget<'static> {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use etcd_api::{Error, Maintenance, SnapshotSource};
 use etcd_apply::{Request, Response};
-use etcd_consensus::{HandOverError, TransferError};
+use etcd_consensus::{TransferError, TransferLeaderError};
 use etcd_membership::MemberId;
 use etcd_mvcc::HashKv;
 use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
@@ -152,8 +152,8 @@ impl Maintenance for ServerReplica {
         let mut leadership = inner.raft.leadership();
         info!(from = %inner.member_id, to = %target, "leadership transfer starting");
         inner.raft.transfer_leader(target.get()).await.map_err(|error| match error {
-            HandOverError::Refused { source: TransferError::NotLeader } => Error::NotLeader,
-            HandOverError::Refused { .. } => Error::BadLeaderTransferee,
+            TransferLeaderError::Refused { source: TransferError::NotLeader } => Error::NotLeader,
+            TransferLeaderError::Refused { .. } => Error::BadLeaderTransferee,
             _ => Error::Stopped,
         })?;
         let taken = leadership.wait_for(|leadership| leadership.leader == target.get());

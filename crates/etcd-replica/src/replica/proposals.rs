@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use bytes::Bytes;
-use etcd_api::{Caller, Delays, Error, Wait};
+use etcd_api::{Caller, Error, RequestTimings, Wait};
 use etcd_apply::{Envelope, Outcome, Request, Response};
 use etcd_auth::Identity;
 use etcd_http::in_batch;
@@ -120,11 +120,11 @@ impl ServerReplica {
         Wait::Proposal.begin();
         match timeout(inner.options.request_timeout, in_batch(waiting.outcome())).await {
             Ok(Some(Applied { outcome, committed, begun })) => {
-                Delays {
+                RequestTimings {
                     log: committed.saturating_duration_since(began).into(),
                     queued: begun.saturating_duration_since(committed).into(),
                     apply: begun.elapsed().into(),
-                    ..Delays::default()
+                    ..RequestTimings::default()
                 }
                 .report();
                 Ok(outcome)

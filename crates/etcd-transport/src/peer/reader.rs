@@ -6,7 +6,7 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use etcd_failpoints::Place;
+use etcd_failpoints::Failpoint;
 use etcd_proto::raftpb::Message;
 use http::{HeaderMap, Method, StatusCode};
 use http_body::Body as _;
@@ -133,7 +133,7 @@ impl Stream {
             let outcome = std::future::poll_fn(|cx| self.poll_batch(cx, &mut messages)).await;
             let received = std::mem::take(&mut self.received);
             peer.metrics.received_bytes.inc_by(received);
-            if etcd_failpoints::try_reach(Place::RaftDropHeartbeat).is_err() {
+            if etcd_failpoints::try_reach(Failpoint::RaftDropHeartbeat).is_err() {
                 messages.clear();
             }
             if !messages.is_empty() {

@@ -2,7 +2,7 @@ use etcd_proto::raftpb::{Entry, HardState};
 use etcd_proto::walpb;
 
 use super::{Cursor, Effect};
-use crate::Damage;
+use crate::Corruption;
 
 /// Ten entries, four of them committed; the last entry has term 5.
 const CURSOR: Cursor =
@@ -22,7 +22,7 @@ fn effect_of_a_mark() {
     let cases = [
         ("on a known entry", mark(4, 2), Some(2), Ok(Effect::None), CURSOR),
         ("on an unknown entry", mark(4, 2), None, Ok(Effect::None), CURSOR),
-        ("against a committed entry", mark(4, 2), Some(1), Err(Damage::Term), CURSOR),
+        ("against a committed entry", mark(4, 2), Some(1), Err(Corruption::Term), CURSOR),
         ("ahead", mark(11, 3), None, Ok(Effect::None), ahead(10, 5)),
         ("against an uncommitted entry", mark(7, 3), Some(5), Ok(Effect::Cut(6)), ahead(6, 0)),
         ("against the last entry", mark(10, 3), None, Ok(Effect::Cut(9)), ahead(9, 0)),
@@ -44,7 +44,7 @@ fn the_log_continues_after_a_mark_with_the_marks_term() {
     assert_eq!(cursor.state(commit), Ok(Effect::Jump(10)));
     // A term lower than the mark's.
     let mut other = cursor;
-    assert_eq!(other.entry(&entry(11, 2), None), Err(Damage::Term));
+    assert_eq!(other.entry(&entry(11, 2), None), Err(Corruption::Term));
     assert_eq!(cursor.entry(&entry(11, 3), None), Ok(Effect::None));
 }
 

@@ -2,7 +2,7 @@ use etcd_proto::raftpb::{Entry, HardState};
 
 use super::{Decoder, LostWord, SECTOR, Step, numbers};
 use crate::encode::Encoder;
-use crate::{Damage, Metadata, Record};
+use crate::{Corruption, Metadata, Record};
 
 const STATE: HardState = HardState { term: 1, vote: 2, commit: 1 };
 
@@ -25,7 +25,7 @@ fn with_frame_at(at: usize, data: &[u8]) -> Vec<u8> {
     panic!("no first entry puts the second one at {at}");
 }
 
-type Outcome = (Vec<Record>, Result<Step, Damage>, Vec<LostWord>);
+type Outcome = (Vec<Record>, Result<Step, Corruption>, Vec<LostWord>);
 
 fn decode(bytes: &[u8]) -> Outcome {
     let mut decoder = Decoder::new(bytes, None);
@@ -115,7 +115,7 @@ fn a_flipped_bit_in_a_record_that_ends_in_zeros_is_damage() {
     for byte in SECTOR + 40..at {
         let mut bytes = whole.clone();
         bytes[byte] ^= 1 << (byte % 8);
-        assert_eq!(decode(&bytes).1, Err(Damage::Checksum), "byte {byte}");
+        assert_eq!(decode(&bytes).1, Err(Corruption::Checksum), "byte {byte}");
     }
 }
 
@@ -124,7 +124,7 @@ fn a_zero_length_word_before_other_bytes_of_its_sector_is_damage() {
     for at in (SECTOR..2 * SECTOR - 8).step_by(8) {
         let mut bytes = with_frame_at(at, b"second");
         bytes[at..at + 8].fill(0);
-        assert_eq!(decode(&bytes).1, Err(Damage::Length), "at {at}");
+        assert_eq!(decode(&bytes).1, Err(Corruption::Length), "at {at}");
     }
 }
 
@@ -161,10 +161,10 @@ fn a_length_that_points_into_zeros_is_damage() {
         let mut bytes = bytes.clone();
         bytes[at + bit / 8] ^= 1 << (bit % 8);
         // One of these lengths ends the record before its data; the checksum detects that.
-        assert!(matches!(decode(&bytes).1, Err(Damage::Length | Damage::Checksum)), "bit {bit}");
+        assert!(matches!(decode(&bytes).1, Err(Corruption::Length | Corruption::Checksum)), "bit {bit}");
     }
     bytes[at..at + 8].fill(0xff);
-    assert_eq!(decode(&bytes).1, Err(Damage::Length));
+    assert_eq!(decode(&bytes).1, Err(Corruption::Length));
 }
 
 #[test]
@@ -172,6 +172,6 @@ fn messages_of_numbers_accept_nothing_else() {
     assert_eq!(numbers::<3>(&[0x08, 1, 0x10, 0x80, 1, 0x18, 3]), Ok([1, 128, 3]));
     assert_eq!(numbers::<3>(&[0x10, 5]), Ok([0, 5, 0]));
     for bad in [&[0x20, 1][..], &[0x10, 1, 0x08, 1], &[0x0a, 1, 1], &[0x08], &[0x08, 0x80]] {
-        assert_eq!(numbers::<3>(bad), Err(Damage::Content), "{bad:?}");
+        assert_eq!(numbers::<3>(bad), Err(Corruption::Content), "{bad:?}");
     }
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 use etcd_it::{Ctl, cluster, debian_etcd, etcdutl, is_go_3_4, prepare, runtime, start};
 use etcd_testkit::{Signal, initial_cluster};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Runs `etcdutl`, and returns its standard output.
 fn utl(arguments: &[&str]) -> String {
@@ -21,7 +21,7 @@ fn text(path: &Path) -> &str {
 
 #[test]
 fn a_backup_is_restored_by_the_tools_of_go_etcd() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = lone.start();
     let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
     let Some(go) = debian_etcd() else { return };
@@ -100,7 +100,7 @@ fn a_cluster_is_restored_from_a_backup_of_one_member() {
 #[test]
 fn a_member_of_go_etcd_goes_on_as_one_of_ours() {
     let Some(go) = debian_etcd().filter(|_| !is_go_3_4()) else { return };
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = lone.start_program(&go);
     let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
     for number in 0..50 {

@@ -5,8 +5,8 @@ use etcd_testkit::{Cluster, Leaf, Security, wait_until};
 use serde_json::Value;
 
 use crate::load::put_many;
-use crate::lone::Lone;
 use crate::ops::raise_alarm;
+use crate::single_member::SingleMember;
 use crate::tls::material::{self, Material};
 
 /// Returns the exit code, and the severity, the subject and the text of each problem. The machine of the tests can be slow at
@@ -107,7 +107,7 @@ fn slow_members_are_named() {
 
 #[test]
 fn addresses_certificates_and_quotas_are_checked() {
-    let mut lone = Lone::new();
+    let mut lone = SingleMember::new();
     let material = Material::new(&lone.scratch);
     let mut certificates = material.member("infra0");
     let hosts = ["127.0.0.1".to_owned()];
@@ -131,20 +131,20 @@ fn addresses_certificates_and_quotas_are_checked() {
     );
     assert!(problems.iter().any(|text| text.contains("infra0 advertises https://127.0.0.1:1, which cannot")));
 
-    let full = Lone::new();
+    let full = SingleMember::new();
     let _server = full.start_with(&["--quota-backend-bytes=1000000"]);
     let ctl = Ctl::ours(&[full.spec.client_url()]);
     assert_eq!(ctl.run_with_input(&["put", "large"], &"v".repeat(850_000)).stdout, "OK\n");
     expect(&ctl, 1, "% of its 1.0 MB; at 100% the cluster accepts no writes");
 
-    let (first, second) = (Lone::new(), Lone::new());
+    let (first, second) = (SingleMember::new(), SingleMember::new());
     let _servers = [first.start(), second.start()];
     expect(&Ctl::ours(&[first.spec.client_url(), second.spec.client_url()]), 2, "different clusters");
 }
 
 #[test]
 fn missing_permissions_are_named() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let ctl = Ctl::ours(&[lone.spec.client_url()]);
     for line in ["user add root:secret", "user grant-role root root", "user add other:secret", "auth enable"]

@@ -11,7 +11,7 @@ use etcd_it::{Ctl, etcdutl, is_go_3_4, runtime};
 use etcd_testkit::Signal;
 
 use crate::load::put_many;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// The tool is killed when it starts, and after each quarter of the data.
 const QUARTERS: u64 = 4;
@@ -70,7 +70,7 @@ fn a_conversion_or_a_restore_can_be_killed_at_any_time() {
     if is_go_3_4() {
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = lone.start();
     let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
     put_many(&runtime(), &[lone.spec.client_url()], "k", 1000, 8000);

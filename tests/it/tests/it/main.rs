@@ -43,8 +43,6 @@ mod load;
 #[cfg(test)]
 mod lock;
 #[cfg(test)]
-mod lone;
-#[cfg(test)]
 mod maintenance;
 #[cfg(test)]
 mod membership;
@@ -66,6 +64,8 @@ mod readme;
 mod rebuild;
 #[cfg(test)]
 mod reference;
+#[cfg(test)]
+mod single_member;
 #[cfg(test)]
 mod tls;
 #[cfg(test)]

@@ -15,7 +15,7 @@ use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 use crate::v2::http::send;
 
 /// The data directory of a member that was killed. Its last write is only in the log.
@@ -31,12 +31,12 @@ fn versions() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("old-data")
 }
 
-fn as_user(member: &Lone, user: &str) -> Ctl {
+fn as_user(member: &SingleMember, user: &str) -> Ctl {
     Ctl::ours(&[member.spec.client_url()]).with_options(&[format!("--user={user}")])
 }
 
 /// Returns the data of the member as its clients see it.
-fn describe(member: &Lone) -> String {
+fn describe(member: &SingleMember) -> String {
     let (root, ann) = (as_user(member, "root:root-password"), as_user(member, "ann:ann-password"));
     let hash = &root.json(&["endpoint", "hashkv"])[0]["HashKV"];
     let lease = root.ok(&["lease", "list"]).lines().last().unwrap().to_owned();
@@ -61,7 +61,7 @@ fn tar(directory: &Path, arguments: &[&str], archive: &Path, names: &[&str]) {
 
 fn write(version: &Path) {
     fs::create_dir(version).expect("a version without data");
-    let member = Lone::new();
+    let member = SingleMember::new();
     let server = member.start();
     let ctl = Ctl::ours(&[member.spec.client_url()]);
     let lease = ctl.ok(&["lease", "grant", "100000"]).split(' ').nth(1).unwrap().to_owned();
@@ -109,7 +109,7 @@ fn the_directories_and_peer_snapshots_of_all_versions_open() {
     let versions: Vec<_> = fs::read_dir(versions()).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(!versions.is_empty());
     for (version, is_received) in versions.iter().flat_map(|version| [(version, false), (version, true)]) {
-        let member = Lone::new();
+        let member = SingleMember::new();
         fs::create_dir(&member.spec.data_dir).unwrap();
         tar(&member.spec.data_dir, &["--extract"], &version.join(DIRECTORY), &[]);
         if is_received {

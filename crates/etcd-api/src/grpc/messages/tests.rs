@@ -11,7 +11,7 @@ fn taken(pieces: &[&'static [u8]]) -> Result<Vec<Bytes>, Code> {
     let frame = |piece: &&'static [u8]| Ok::<_, Status>(Frame::data(Bytes::from_static(piece)));
     let frames: Vec<_> = pieces.iter().map(frame).collect();
     let body = Body::new(StreamBody::new(futures_util::stream::iter(frames)));
-    let mut messages = Messages::new(body.into(), 8, Gate::narrow());
+    let mut messages = Messages::new(body.into(), 8, LimitedStreamReader::narrow());
     let mut taken = Vec::new();
     loop {
         match messages.next().now_or_never().expect("everything is there") {

@@ -6,7 +6,7 @@ use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Metadata, Subscriber};
 
 use super::{Finished, SlowLog};
-use crate::Delays;
+use crate::RequestTimings;
 use crate::grpc::RequestSummary;
 use crate::serve::Remote;
 
@@ -57,7 +57,10 @@ fn logged(threshold_ms: u64, took_ms: &[u64], key: &[u8]) -> Vec<String> {
                 response_count: 0,
                 response_size: 20,
                 code: tonic::Code::Ok,
-                delays: Delays { log: Duration::from_millis(250).into(), ..Delays::default() },
+                delays: RequestTimings {
+                    log: Duration::from_millis(250).into(),
+                    ..RequestTimings::default()
+                },
             };
             log.note(Duration::from_millis(*took), &call);
         }

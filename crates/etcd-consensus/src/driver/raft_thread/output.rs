@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use etcd_failpoints::{Place, reach};
+use etcd_failpoints::{Failpoint, reach};
 use tracing::info;
 
 use super::super::machine::Stop;
@@ -26,7 +26,11 @@ impl<S: 'static> RaftThread<S> {
     pub(super) fn send(&mut self) {
         if !self.unsent.is_empty() {
             let is_leader = self.core.is_leader();
-            reach(if is_leader { Place::RaftBeforeLeaderSend } else { Place::RaftBeforeFollowerSend });
+            reach(if is_leader {
+                Failpoint::RaftBeforeLeaderSend
+            } else {
+                Failpoint::RaftBeforeFollowerSend
+            });
             self.outbox.send(std::mem::take(&mut self.unsent));
         }
     }

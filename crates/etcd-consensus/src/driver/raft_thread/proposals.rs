@@ -97,7 +97,7 @@ impl<S: 'static> RaftThread<S> {
     pub(super) fn propose_batch(&mut self, batch: Vec<Bytes>) {
         self.usual_batch = batch.len().max(self.usual_batch / 2);
         if !batch.is_empty() {
-            self.announcer.appended(Instant::now());
+            self.commit_notifier.appended(Instant::now());
         }
         let count = batch.len() as u64;
         if let Err(error) = self.core.propose(batch) {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::raw::Raw;
 use crate::gateway::Curl;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 const KEYS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/etcd-auth/testdata");
 
@@ -200,7 +200,7 @@ fn assert_nothing_secret_is_shown(tokens: &str) {
         eprintln!("NOT TESTED: 3.4 accepts no hashes, and has other flags");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let url = lone.spec.client_url();
     let Some(curl) = Curl::new(url.clone()) else { return };
     let flags: Vec<&str> = [tokens].into_iter().chain(LOG_EVERYTHING).collect();

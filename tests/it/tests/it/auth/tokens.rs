@@ -8,7 +8,7 @@ use tonic::Code;
 
 use super::raw::Raw;
 use super::{ANN_PASSWORD, connect_as, denied, refusal, set_up, wait_for_token_expiry};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 const KEYS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/etcd-auth/testdata");
 
@@ -155,7 +155,7 @@ fn signed_tokens_survive_a_restart() {
         if is_go_3_4() && method == "EdDSA" {
             continue;
         }
-        let lone = Lone::new();
+        let lone = SingleMember::new();
         let flag = format!(
             "--auth-token=jwt,sign-method={method},priv-key={KEYS}/{private},pub-key={KEYS}/{public},ttl=10m"
         );
@@ -203,7 +203,7 @@ fn invalid_token_flags_prevent_the_start() {
             "etcd: --auth-token: cannot read /none: No such file",
         ),
     ] {
-        let lone = Lone::new();
+        let lone = SingleMember::new();
         let ended = etcd_it::Server::start(&lone.scratch, lone.with(&[flag])).wait();
         assert_eq!(ended.code, Some(1), "{ended:?}");
         assert!(ended.stderr.lines().any(|line| line.starts_with(said)), "{flag}: {}", ended.stderr);
@@ -213,7 +213,7 @@ fn invalid_token_flags_prevent_the_start() {
 /// etcd 3.7.1 starts with an empty `--auth-token`. Source: its `server/auth/nop.go`.
 #[test]
 fn without_a_type_of_tokens_no_password_is_accepted() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--auth-token="]);
     runtime().block_on(async {
         let url = lone.spec.client_url();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use etcd_it::seeded;
 use rand::RngCore as _;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -55,7 +55,7 @@ fn send(port: u16, bytes: &[u8]) {
 
 #[test]
 fn invalid_bytes_on_both_ports() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let mut server = lone.start();
     // Silent connections stay open at the same time.
     let ports = [lone.spec.client_port, lone.spec.peer_port];
@@ -73,7 +73,7 @@ fn invalid_bytes_on_both_ports() {
 
 #[test]
 fn invalid_requests_on_the_peer_port() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let mut server = lone.start();
     let agent = ureq::Agent::config_builder()
         .http_status_as_error(false)

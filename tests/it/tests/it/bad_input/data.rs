@@ -3,11 +3,11 @@
 use etcd_it::{Server, cluster, is_go_3_4, prepare};
 use etcd_testkit::Signal;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 #[test]
 fn unusable_data_directories() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let file = lone.scratch.join("a-file");
     std::fs::write(&file, "not a directory").unwrap();
     let file = file.display().to_string();
@@ -25,7 +25,7 @@ fn a_data_directory_that_another_process_uses() {
         eprintln!("NOT TESTED: a locked directory: 3.4 waits for ever");
         return;
     }
-    let (first, second) = (Lone::new(), Lone::new());
+    let (first, second) = (SingleMember::new(), SingleMember::new());
     let mut holder = first.start();
     let directory = first.spec.data_dir.display().to_string();
     let ended = Server::start(&second.scratch, second.with(&["--data-dir", &directory])).wait();
@@ -37,7 +37,7 @@ fn a_data_directory_that_another_process_uses() {
 
 #[test]
 fn an_incomplete_log_is_repaired_and_an_unknown_file_is_reported() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = lone.start();
     server.signal(Signal::KILL);
     assert_eq!(server.wait().signal, Some(9));
@@ -54,7 +54,7 @@ fn an_incomplete_log_is_repaired_and_an_unknown_file_is_reported() {
 fn a_data_directory_of_another_cluster() {
     let mut cluster = prepare(cluster(3));
     let specs: Vec<_> = cluster.members().iter().map(|member| member.spec().clone()).collect();
-    let former = Lone::new();
+    let former = SingleMember::new();
     // The earlier cluster has the same URLs but another token, so its ids are different. The data of one
     // member are kept.
     let servers: Vec<_> = specs

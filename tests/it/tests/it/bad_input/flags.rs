@@ -5,13 +5,13 @@ use std::net::TcpListener;
 use etcd_it::{Ended, Server, is_go_3_4};
 
 use super::flag_cases::{CASES, Case};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
-fn fill(text: &str, lone: &Lone) -> String {
+fn fill(text: &str, lone: &SingleMember) -> String {
     text.replace("{peer}", &lone.spec.peer_url()).replace("{client}", &lone.spec.client_url())
 }
 
-fn run(lone: &Lone, extra: &[&str]) -> Ended {
+fn run(lone: &SingleMember, extra: &[&str]) -> Ended {
     Server::start(&lone.scratch, lone.with(extra)).wait()
 }
 
@@ -28,7 +28,7 @@ fn assert_refused(what: &str, ended: &Ended, code: i32, message: &str) {
 
 #[test]
 fn invalid_flags() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     for Case { id, extra, code, message } in CASES {
         let extra = fill(extra, &lone);
         let words: Vec<_> = extra.split(' ').collect();
@@ -46,7 +46,7 @@ fn a_check_refuses_what_a_start_refuses() {
         eprintln!("NOT TESTED: etcd config check: only this server has it");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let check = |extra: &str| {
         let extra = fill(extra, &lone);
         let words = extra.split(' ').filter(|word| !word.is_empty()).map(str::to_owned);
@@ -62,7 +62,7 @@ fn a_check_refuses_what_a_start_refuses() {
 
 #[test]
 fn usage_is_shown_for_flags_that_cannot_be_parsed() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     for extra in ["--no-such-flag", "--initial-cluster-state=foo", "--snapshot-count=-1"] {
         let ended = run(&lone, &[extra]);
         assert_eq!(ended.code, Some(2), "{extra}: {ended:?}");
@@ -72,7 +72,7 @@ fn usage_is_shown_for_flags_that_cannot_be_parsed() {
 
 #[test]
 fn client_urls_must_be_advertised() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let client = lone.spec.client_url();
     let ended = Server::start(&lone.scratch, ["--listen-client-urls", &client]).wait();
     let message = "--advertise-client-urls is required when --listen-client-urls is set explicitly";
@@ -81,7 +81,7 @@ fn client_urls_must_be_advertised() {
 
 #[test]
 fn only_one_kind_of_bootstrap_is_allowed() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let ended = run(&lone, &["--discovery", "http://127.0.0.1:9/v2/keys/discovery/token"]);
     assert_refused("static and discovery", &ended, 1, "multiple discovery or bootstrap flags are set");
 
@@ -97,7 +97,7 @@ fn only_one_kind_of_bootstrap_is_allowed() {
 
 #[test]
 fn a_flag_and_its_variable() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let ended = Server::start_with(&lone.scratch, lone.arguments(), &[("ETCD_NAME", "other")]).wait();
     let message =
         r#"conflicting environment variable "ETCD_NAME" is shadowed by corresponding command-line flag"#;
@@ -108,7 +108,7 @@ fn a_flag_and_its_variable() {
 
 #[test]
 fn an_unknown_variable() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let mut server = Server::start_with(&lone.scratch, lone.arguments(), &[("ETCD_FOO", "x")]);
     lone.wait_for_health(&mut server);
     server.wait_for_output("unrecognized environment variable ETCD_FOO=x");
@@ -116,7 +116,7 @@ fn an_unknown_variable() {
 
 #[test]
 fn a_port_in_use() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     for port in [lone.spec.peer_port, lone.spec.client_port] {
         let _taken = TcpListener::bind(("127.0.0.1", port)).unwrap();
         let ended = run(&lone, &[]);
@@ -128,7 +128,7 @@ fn a_port_in_use() {
 
 #[test]
 fn configuration_files() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let start = |path: &str| Server::start(&lone.scratch, ["--config-file", path]);
     assert_refused("no file", &start("/no/such/etcd.yml").wait(), 1, "/no/such/etcd.yml");
     assert_refused("a directory", &start("/proc").wait(), 1, if is_go_3_4() { "directory" } else { "/proc" });
@@ -160,7 +160,7 @@ fn unknown_keys_of_a_file_are_reported() {
         eprintln!("NOT TESTED: unknown keys: 3.4 ignores them");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let spec = &lone.spec;
     let text = format!(
         "name: infra0\ndata-dir: {}\nlisten-peer-urls: {p}\ninitial-advertise-peer-urls: {p}\n\
@@ -181,7 +181,7 @@ fn flags_of_missing_features_are_refused() {
         eprintln!("NOT TESTED: flags of missing features: 3.4 has these features");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     for (flag, value) in [("proxy", "on"), ("experimental-enable-v2v3", "/v2")] {
         let set = format!("--{flag}={value}");
         let ended = run(&lone, &[&set]);

@@ -3,14 +3,14 @@
 use etcd_it::{Ended, Server, TestCluster, cluster, is_go_3_4, start};
 use etcd_testkit::MemberSpec;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 fn specs(cluster: &TestCluster) -> Vec<MemberSpec> {
     cluster.members().iter().map(|member| member.spec().clone()).collect()
 }
 
 /// Starts a member as one of `members`, in the state `existing`.
-fn join(newcomer: &Lone, members: &[MemberSpec]) -> Ended {
+fn join(newcomer: &SingleMember, members: &[MemberSpec]) -> Ended {
     let mut arguments = newcomer.arguments_in(members, "etcd-testkit");
     arguments.push("--initial-cluster-state=existing".to_owned());
     Server::start(&newcomer.scratch, arguments).wait()
@@ -26,7 +26,7 @@ fn assert_refused(ended: &Ended, says: &str) {
 fn joining_without_being_added() {
     let mut cluster = start(cluster(2));
     let members = specs(&cluster);
-    let mut newcomer = Lone::new();
+    let mut newcomer = SingleMember::new();
     newcomer.spec.name = "infra9".to_owned();
 
     let mut one_more = members.clone();
@@ -54,7 +54,7 @@ fn a_wiped_member_with_the_same_token() {
     cluster.kill(1).unwrap();
     cluster.wipe(1).unwrap();
     let members = specs(&cluster);
-    let scratch = Lone::new().scratch;
+    let scratch = SingleMember::new().scratch;
     let ended = Server::start(&scratch, members[1].arguments(&members, "etcd-testkit")).wait();
     assert_refused(&ended, &format!("member {id} has already been bootstrapped"));
 }
@@ -65,7 +65,7 @@ fn a_wiped_member_with_another_token() {
     cluster.kill(1).unwrap();
     cluster.wipe(1).unwrap();
     let members = specs(&cluster);
-    let scratch = Lone::new().scratch;
+    let scratch = SingleMember::new().scratch;
     let mut server = Server::start(&scratch, members[1].arguments(&members, "another"));
     if is_go_3_4() {
         server.wait_for_output("cluster ID mismatch");

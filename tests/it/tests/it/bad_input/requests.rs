@@ -10,7 +10,7 @@ use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, GrpcMethod, Request, Status};
 use tonic_prost::ProstCodec;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Calls any method with any message.
 async fn call(
@@ -29,7 +29,7 @@ async fn call(
 
 #[test]
 fn requests_that_are_too_large() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let mut server = lone.start();
     runtime().block_on(async {
         let mut client = KvClient::connect(lone.spec.client_url()).await.unwrap();
@@ -59,7 +59,7 @@ fn requests_that_are_too_large() {
 
 #[test]
 fn max_request_bytes_is_the_limit() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--max-request-bytes=1000"]);
     runtime().block_on(async {
         let mut client = KvClient::connect(lone.spec.client_url()).await.unwrap();
@@ -76,7 +76,7 @@ fn max_request_bytes_is_the_limit() {
 
 #[test]
 fn wrong_methods_messages_and_enum_values() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let mut server = lone.start();
     runtime().block_on(async {
         let channel = Endpoint::from_shared(lone.spec.client_url()).unwrap().connect().await.unwrap();

@@ -11,7 +11,7 @@ use etcd_storage::{Bucket, Builder, Options, Storage, Syncs};
 use etcd_testkit::Signal;
 
 use super::{row, serve};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Half of the keys are in one folder, and the others in a thousand folders.
 const HALF: usize = 500_000;
@@ -59,7 +59,7 @@ fn a_million_keys_do_not_freeze_the_page() {
         return;
     }
     let Some(mut browser) = Browser::open() else { return };
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = lone.start();
     server.signal(Signal::TERM);
     let _ended = server.wait();

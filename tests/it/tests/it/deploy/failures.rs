@@ -11,7 +11,7 @@ use etcd_testkit::{Leaf, MemberSpec, wait_until};
 
 use super::prometheus::{Alert, Fired, rules};
 use crate::load::{connect, give_up_puts, put_many, urls_without, wait_for_snapshot};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 use crate::tls::material::secure_member;
 
 /// Defines a test for each alert, and the list of these alerts.
@@ -159,7 +159,7 @@ fn a_member_lags(alert: Alert) -> Fired {
 
 /// The member keeps some descriptors for itself. Clients must be able to reach the threshold with the others.
 fn clients_leave_connections_open(alert: Alert) -> Fired {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let limited =
         ["-c".to_owned(), r#"ulimit -n 1024 && exec "$0" "$@""#.to_owned(), server().display().to_string()];
     let arguments = limited.into_iter().chain(lone.arguments());

@@ -9,8 +9,8 @@ use etcd_testkit::Security;
 use serde_json::Value;
 
 use super::{check, deployed, read};
-use crate::lone::Lone;
 use crate::ops::raise_alarm;
+use crate::single_member::SingleMember;
 
 #[test]
 fn prometheus_accepts_the_rules() {
@@ -48,7 +48,7 @@ fn every_metric_exists() {
     let cluster = start(cluster(3));
     raise_alarm(&cluster.client_urls()[0]);
     cluster.wait_for_metric(0, "etcd_debugging_server_alarms", |alarms| alarms > 0.0);
-    let mut lone = Lone::new();
+    let mut lone = SingleMember::new();
     lone.spec.security = Security::Auto;
     let _server = lone.start();
     let pages = [cluster.member(0).probe(), &lone.probe()].map(|probe| probe.metrics().unwrap());

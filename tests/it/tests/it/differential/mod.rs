@@ -20,7 +20,7 @@ use call::{Call, NOBODY, Outcome, Side};
 use generate::{Generator, PASSWORDS, Step};
 use watching::Watching;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// The seeds of a normal run. Some of them have found errors earlier.
 const SEEDS: [u64; 4] = [1, 3, 13, 24];
@@ -51,7 +51,7 @@ fn responses_and_events_are_equal_to_a_real_etcd() {
     let steps = number("ETCD_IT_STEPS").map_or(STEPS, |steps| usize::try_from(steps).unwrap());
     for seed in seeds {
         let flags = ["--bcrypt-cost=4", "--max-request-bytes=65536"];
-        let (ours, theirs) = (Lone::new(), Lone::new());
+        let (ours, theirs) = (SingleMember::new(), SingleMember::new());
         let mut servers = [
             Server::start(&ours.scratch, ours.with(&flags)),
             Server::start_program(&program, &theirs.scratch, theirs.with(&flags), &[]),

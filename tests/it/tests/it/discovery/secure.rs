@@ -4,14 +4,14 @@ use etcd_it::{Ctl, Server, is_go_3_4};
 use etcd_testkit::{CertFiles, Certificates, Leaf};
 
 use super::Hosts;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 use crate::tls::material::{Curl, Material, certificates, secure_member, start, text};
 
 const PASSWORD: &str = "s3cret-of-the-finder";
 
 /// A member of this server that requires client certificates.
 struct SecureService {
-    lone: Lone,
+    lone: SingleMember,
     material: Material,
     files: Certificates,
     _server: Server,

@@ -5,12 +5,12 @@ use std::net::TcpListener;
 use etcd_it::{Ctl, DEADLINE, is_go_3_4};
 use etcd_testkit::{reserve_ports, wait_until};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 use crate::tls::material;
 
 #[test]
 fn both_kinds_of_etcdctl_compete_for_one_lock() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let urls = [lone.spec.client_url()];
     let (ours, Some(theirs)) = (Ctl::ours(&urls), Ctl::new(&urls)) else { return };
@@ -27,7 +27,7 @@ fn both_kinds_of_etcdctl_compete_for_one_lock() {
 
 #[test]
 fn endpoints_that_are_dead_or_silent_fail_no_command() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let dead = reserve_ports(1).unwrap();
     // It accepts connections but never responds, like a frozen member.
@@ -90,7 +90,7 @@ fn commands_that_came_after_3_4() {
         eprintln!("NOT TESTED: it does not know these calls");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let ctl = Ctl::ours(&[lone.spec.client_url()]);
     for (line, code, said) in [
@@ -123,11 +123,11 @@ fn commands_that_came_after_3_4() {
 
 #[test]
 fn old_scripts_can_check_and_restore_backups() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let ctl = Ctl::ours(&[lone.spec.client_url()]);
     assert_eq!(ctl.ok(&["put", "k", "v"]), "OK\n");
-    let (file, restored) = (lone.scratch.join("backup.db"), Lone::new());
+    let (file, restored) = (lone.scratch.join("backup.db"), SingleMember::new());
     let (file, directory) = (file.to_str().unwrap(), restored.spec.data_dir.to_str().unwrap());
     let _said = ctl.ok(&["snapshot", "save", file]);
     assert_eq!(ctl.json(&["snapshot", "status", file])["revision"], 2);
@@ -147,7 +147,7 @@ fn versions_sizes_and_limits_are_those_of_etcd_3_7() {
     if is_go_3_4() {
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let ctl = Ctl::ours(&[lone.spec.client_url()]);
     let status = wait_until("the cluster version", DEADLINE, || {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use etcd_it::{Ctl, DEADLINE, etcdctl, peer_etcd};
 use etcd_testkit::wait_until;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// The smallest load takes a minute, and no flag makes it shorter.
 const LENGTH: Duration = Duration::from_secs(60);
@@ -25,7 +25,7 @@ fn checks_end_and_delete_their_keys() {
 }
 
 fn check_with(program: PathBuf) {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let ctl = Ctl::with_program(program, &[lone.spec.client_url()]);
     check_data_scale(&ctl);

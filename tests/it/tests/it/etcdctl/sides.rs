@@ -7,7 +7,7 @@ use std::process::Command;
 use etcd_it::{Ctl, Server, foreign, is_go_3_4, peer_etcd, server};
 
 use super::hide::Replacements;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// A version of Go's etcd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub(super) enum Version {
 
 /// A server, and a program that calls it.
 pub(super) struct Side {
-    pub(super) lone: Lone,
+    pub(super) lone: SingleMember,
     pub(super) ctl: Ctl,
     _server: Server,
 }
@@ -66,7 +66,7 @@ impl Version {
         let [go, go_ctl] = self.programs()?;
         let (ours, our_ctl) = (server(), etcd_it::etcdctl());
         let side = |etcd: &PathBuf, etcdctl: &PathBuf| {
-            let lone = Lone::new();
+            let lone = SingleMember::new();
             // Many lines log in. With this cost, it takes no time.
             let server = lone.start_program_with(etcd, &["--bcrypt-cost=4"]);
             Side { ctl: Ctl::with_program(etcdctl.clone(), &[lone.spec.client_url()]), lone, _server: server }
@@ -83,7 +83,7 @@ impl Version {
 impl Side {
     /// Starts a member with these flags. Debian's `etcdctl` calls it.
     pub(super) fn with_flags(etcd: &Path, flags: &[&str]) -> Option<Self> {
-        let lone = Lone::new();
+        let lone = SingleMember::new();
         let ctl = Ctl::new(&[lone.spec.client_url()])?;
         let server = lone.start_program_with(etcd, flags);
         Some(Self { lone, ctl, _server: server })

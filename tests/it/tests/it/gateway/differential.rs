@@ -5,7 +5,7 @@ use etcd_it::{Server, foreign, is_go_3_4};
 use serde_json::Value;
 
 use super::Curl;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Path and body. The requests are sent in this order, and see the effects of earlier ones.
 const REQUESTS: &[(&str, &str)] = &[
@@ -76,15 +76,15 @@ fn responses_are_equal_to_a_real_etcd() {
 pub(crate) struct Both {
     curls: [Curl; 2],
     _servers: [Server; 2],
-    _lones: [Lone; 2],
+    _lones: [SingleMember; 2],
 }
 
 impl Both {
     /// Returns `None` if there is nothing to compare with.
     pub(crate) fn start() -> Option<Self> {
         let program = foreign("etcd")?;
-        let lones = [Lone::new(), Lone::new()];
-        let curl = |lone: &Lone| Curl::new(lone.spec.client_url());
+        let lones = [SingleMember::new(), SingleMember::new()];
+        let curl = |lone: &SingleMember| Curl::new(lone.spec.client_url());
         let curls = [curl(&lones[0])?, curl(&lones[1])?];
         let servers = [lones[0].start(), lones[1].start_program(&program)];
         Some(Self { curls, _servers: servers, _lones: lones })

@@ -5,11 +5,11 @@ use etcd_it::{Ctl, DEADLINE, is_go_3_4};
 use etcd_testkit::{reserve_ports, wait_until};
 
 use super::Curl;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 #[test]
 fn metrics_can_have_their_own_port() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let port = reserve_ports(1).unwrap();
     let url = format!("http://127.0.0.1:{}", port[0].get());
     let _server = lone.start_with(&["--listen-metrics-urls", &url, "--metrics=extensive"]);
@@ -34,7 +34,7 @@ fn http_and_grpc_can_have_different_ports() {
     if is_go_3_4() {
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let port = reserve_ports(1).unwrap();
     let url = format!("http://127.0.0.1:{}", port[0].get());
     let mut server = etcd_it::Server::start(&lone.scratch, lone.with(&["--listen-client-http-urls", &url]));
@@ -50,7 +50,7 @@ fn http_and_grpc_can_have_different_ports() {
 
 #[test]
 fn browsers_and_host_names() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--cors=http://a.example:81", "--host-whitelist=localhost,127.0.0.1"]);
     let Some(curl) = Curl::new(lone.spec.client_url()) else { return };
     let (status, answer) = curl.run(&["--include", "-H", "Origin: http://a.example:81"], "/version", "");
@@ -67,7 +67,7 @@ fn browsers_and_host_names() {
 
 #[test]
 fn the_gateway_can_be_turned_off() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-grpc-gateway=false"]);
     let Some(curl) = Curl::new(lone.spec.client_url()) else { return };
     assert_eq!(curl.post("/v3/kv/range", r#"{"key":"YQ=="}"#).0, 404);

@@ -4,7 +4,7 @@ use etcd_it::is_go_3_4;
 use serde_json::Value;
 
 use super::differential::without_ids;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 use crate::v2::http::send_as;
 
 /// One request to a new member per line: method, path, body, and then the status and the body of the response. Requests
@@ -30,7 +30,7 @@ fn responses_are_those_of_etcd_3_7() {
     if is_go_3_4() {
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let mut different = Vec::new();
     for line in RECORDED.lines() {

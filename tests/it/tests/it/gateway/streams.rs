@@ -7,10 +7,10 @@ use etcd_it::{Running, foreign, is_go_3_4};
 use serde_json::Value;
 
 use super::Curl;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Starts curl with a complete request body and a streaming response.
-fn stream(lone: &Lone, path: &str, body: &str) -> Option<Running> {
+fn stream(lone: &SingleMember, path: &str, body: &str) -> Option<Running> {
     let child = Command::new(foreign("curl")?)
         .args(["--silent", "--no-buffer", "-X", "POST", "--data-binary", body])
         .arg(format!("{}{path}", lone.spec.client_url()))
@@ -38,14 +38,14 @@ fn streams_are_equal_to_a_real_etcd() {
         return;
     }
     let Some(program) = foreign("etcd") else { return };
-    let lones = [Lone::new(), Lone::new()];
+    let lones = [SingleMember::new(), SingleMember::new()];
     let _servers = [lones[0].start(), lones[1].start_program(&program)];
     let [Some(ours), Some(theirs)] = lones.each_ref().map(stream_lines) else { return };
     assert_eq!(ours, theirs);
 }
 
 /// Returns the lines of all streams.
-fn stream_lines(lone: &Lone) -> Option<Vec<Value>> {
+fn stream_lines(lone: &SingleMember) -> Option<Vec<Value>> {
     let curl = Curl::new(lone.spec.client_url())?;
     for body in [r#"{"key":"Zm9v","value":"YQ=="}"#, r#"{"key":"Zm9v","value":"Yg=="}"#] {
         assert_eq!(curl.post("/v3/kv/put", body).0, 200);

@@ -10,13 +10,13 @@ use tokio_tungstenite::tungstenite::http::HeaderValue;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{MaybeTlsStream, WebSocketStream, connect_async};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 struct Socket(WebSocketStream<MaybeTlsStream<TcpStream>>);
 
 impl Socket {
     /// Opens a WebSocket with these headers.
-    async fn open(lone: &Lone, path: &str, headers: &[(&'static str, &str)]) -> Result<Self, Error> {
+    async fn open(lone: &SingleMember, path: &str, headers: &[(&'static str, &str)]) -> Result<Self, Error> {
         let url = format!("{}{path}", lone.spec.client_url().replace("http://", "ws://"));
         let mut request = url.into_client_request()?;
         for (name, value) in headers {
@@ -44,7 +44,7 @@ impl Socket {
 
 #[test]
 fn requests_can_follow_responses() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = lone.start();
     let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
     runtime().block_on(async {
@@ -74,7 +74,7 @@ fn requests_can_follow_responses() {
 
 #[test]
 fn a_socket_can_belong_to_a_user() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
     for command in [

@@ -4,7 +4,7 @@ use etcd_it::{Running, is_go_3_4, runtime};
 
 use super::wait_for_keys;
 use crate::gateway::{Both, Curl, comparable};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Path and body. The requests are sent in this order, and see the effects of earlier ones.
 const REQUESTS: &[(&str, &str)] = &[
@@ -80,7 +80,7 @@ fn responses_are_equal_to_a_real_etcd() {
 
 #[test]
 fn a_closed_connection_does_not_block_others() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let url = lone.spec.client_url();
     let Some(curl) = Curl::new(url.clone()) else { return };
@@ -98,7 +98,7 @@ fn a_closed_connection_does_not_block_others() {
 
 #[test]
 fn observers_get_a_line_for_each_leader() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let Some(curl) = Curl::new(lone.spec.client_url()) else { return };
     let (_, granted) = curl.post("/v3/lease/grant", r#"{"ID":"8","TTL":"600"}"#);

@@ -6,7 +6,7 @@ use etcd_testkit::wait_until;
 use tonic::{Code, Status};
 
 use super::Cluster;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 fn seen<T: std::fmt::Debug>(answer: Result<T, Status>) -> (Code, String) {
     let status = answer.expect_err("it is refused");
@@ -15,7 +15,7 @@ fn seen<T: std::fmt::Debug>(answer: Result<T, Status>) -> (Code, String) {
 
 #[test]
 fn changes_that_do_not_match_the_members_are_refused() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let mut cluster = Cluster::at(lone.spec.client_url());
     let own = cluster.members(false)[0].id;
@@ -60,7 +60,7 @@ fn the_number_of_learners_is_limited() {
         if is_go_3_4() && !flags.is_empty() {
             continue;
         }
-        let lone = Lone::new();
+        let lone = SingleMember::new();
         let _server = lone.start_with(flags);
         let mut cluster = Cluster::at(lone.spec.client_url());
         let learner = |port: usize| MemberAddRequest {
@@ -132,7 +132,7 @@ fn the_quorum_is_not_protected_without_the_strict_check() {
     let running_id = id_of(&members, (leader + 1) % 3);
     members.kill((leader + 2) % 3).unwrap();
     let mut at = Cluster::at(members.member(leader).spec().client_url());
-    let learner = Lone::new();
+    let learner = SingleMember::new();
     at.add(&learner.spec, true);
     assert!(at.remove(running_id).iter().all(|member| member.id != running_id));
 }

@@ -10,9 +10,9 @@ use etcd_testkit::Signal;
 
 use super::files::{restore, run};
 use crate::load::put_many;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
-fn ctl(lone: &Lone) -> Ctl {
+fn ctl(lone: &SingleMember) -> Ctl {
     Ctl::ours(&[lone.spec.client_url()])
 }
 
@@ -31,7 +31,7 @@ fn tree(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 /// Returns the exit code and both outputs of `etcd config check`.
-fn config_check(lone: &Lone, more: &[&str]) -> (Option<i32>, String) {
+fn config_check(lone: &SingleMember, more: &[&str]) -> (Option<i32>, String) {
     let arguments = [vec!["config".to_owned(), "check".to_owned()], lone.with(more)].concat();
     let ended = Server::start(&lone.scratch, arguments).wait();
     (ended.code, ended.stdout + &ended.stderr)
@@ -39,7 +39,7 @@ fn config_check(lone: &Lone, more: &[&str]) -> (Option<i32>, String) {
 
 /// Checks that a start and `etcd config check` refuse the member with this text, and change nothing.
 #[track_caller]
-fn check_refusal(lone: &Lone, more: &[&str], text: &str) {
+fn check_refusal(lone: &SingleMember, more: &[&str], text: &str) {
     let before = tree(&lone.spec.data_dir);
     let ended = Server::start(&lone.scratch, lone.with(more)).wait();
     let line = ended.human_lines().concat();
@@ -52,7 +52,7 @@ fn check_refusal(lone: &Lone, more: &[&str], text: &str) {
 #[test]
 fn a_killed_member_is_converted_and_its_original_cannot_be_started() {
     let Some(go) = peer_etcd() else { return };
-    let (lone, runtime) = (Lone::new(), runtime());
+    let (lone, runtime) = (SingleMember::new(), runtime());
     let (url, data_dir, wal) = (lone.spec.client_url(), &lone.spec.data_dir, lone.scratch.text("wal"));
     let flags = ["--wal-dir", &wal, "--snapshot-count=20"];
     let running = lone.start_program_with(&go, &flags);
@@ -64,7 +64,7 @@ fn a_killed_member_is_converted_and_its_original_cannot_be_started() {
     let (code, output) = config_check(&lone, &flags);
     assert!(code == Some(0) && output.contains("A start will convert it"), "{output}");
     assert!(output.contains("Go's etcd is running with this directory"), "{output}");
-    let other = Lone::new();
+    let other = SingleMember::new();
     let place = ["--data-dir", data_dir.to_str().unwrap(), "--wal-dir", &wal];
     let ended = Server::start(&other.scratch, other.with(&place)).wait();
     assert!(ended.human_lines().concat().contains("is in use by another program"), "{ended:?}");
@@ -97,7 +97,7 @@ fn a_killed_member_is_converted_and_its_original_cannot_be_started() {
 #[test]
 fn a_member_that_gos_etcdutl_has_restored_is_converted() {
     let (Some(go), Some(old)) = (peer_etcd(), debian_etcd()) else { return };
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let running = lone.start_program(&old);
     let (ctl, backup) = (ctl(&lone), lone.scratch.text("backup.db"));
     assert_eq!(ctl.ok(&["put", "a", "1"]), "OK\n");
@@ -115,7 +115,7 @@ fn a_member_that_gos_etcdutl_has_restored_is_converted() {
 #[test]
 fn a_member_with_v2_keys_is_refused_until_they_are_deleted() {
     let Some(go) = peer_etcd() else { return };
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let ctl = Ctl::with_program(go.with_file_name("etcdctl"), &[lone.spec.client_url()]);
     let running = lone.start_program_with(&go, &["--enable-v2", "--snapshot-count=5"]);
     let _set = ctl.v2().ok(&["set", "/old/key", "1"]);
@@ -139,7 +139,7 @@ fn mount_points_are_converted_if_they_have_enough_space() {
         eprintln!("SKIPPED: mount namespaces cannot be created");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let running = lone.start_program(&go);
     assert_eq!(ctl(&lone).ok(&["put", "a", "1"]), "OK\n");
     stop(running);

@@ -7,7 +7,7 @@ use etcd_it::{Ctl, etcdutl, hash_kv, peer_etcd, runtime, server};
 use etcd_testkit::Signal;
 
 use crate::load::put_many;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 pub(super) fn run(program: &Path, arguments: &[&str]) -> String {
     let output = Command::new(program).args(arguments).output().unwrap();
@@ -16,7 +16,7 @@ pub(super) fn run(program: &Path, arguments: &[&str]) -> String {
 }
 
 /// Makes a new member of a backup.
-pub(super) fn restore(tool: &Path, lone: &Lone, backup: &str, data_dir: &str, more: &[&str]) {
+pub(super) fn restore(tool: &Path, lone: &SingleMember, backup: &str, data_dir: &str, more: &[&str]) {
     let (name, peer_url) = (&lone.spec.name, lone.spec.peer_url());
     let initial = format!("{name}={peer_url}");
     let place = ["snapshot", "restore", backup, "--data-dir", data_dir, "--name", name];
@@ -25,7 +25,7 @@ pub(super) fn restore(tool: &Path, lone: &Lone, backup: &str, data_dir: &str, mo
 }
 
 /// Writes keys with small and large values and some history.
-fn fill(lone: &Lone, ctl: &Ctl) {
+fn fill(lone: &SingleMember, ctl: &Ctl) {
     let urls = [lone.spec.client_url()];
     for (prefix, count, size) in
         [("empty", 20, 0), ("small", 300, 100), ("page", 50, 4096), ("large", 5, 1_500_000)]
@@ -41,7 +41,7 @@ fn a_backup_goes_from_each_kind_to_the_other() {
     let Some(go) = peer_etcd() else { return };
     let (runtime, ours, gos_tool) = (runtime(), server(), go.with_file_name("etcdutl"));
     for (from, to, tool) in [(&go, &ours, etcdutl()), (&ours, &go, gos_tool.clone())] {
-        let lone = Lone::new();
+        let lone = SingleMember::new();
         let running = lone.start_program(from);
         let url = lone.spec.client_url();
         let ctl = Ctl::with_program(go.with_file_name("etcdctl"), &[&url]);
@@ -84,7 +84,7 @@ fn a_backup_goes_from_each_kind_to_the_other() {
 #[test]
 fn a_database_that_was_copied_from_a_running_go_etcd_is_restored() {
     let Some(go) = peer_etcd() else { return };
-    let (runtime, lone) = (runtime(), Lone::new());
+    let (runtime, lone) = (runtime(), SingleMember::new());
     let running = lone.start_program(&go);
     let url = lone.spec.client_url();
     let ctl = Ctl::with_program(go.with_file_name("etcdctl"), &[&url]);

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use etcd_it::{DEADLINE, Scratch, Server, is_go_3_4};
 use etcd_testkit::{Probe, wait_until};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 #[test]
 fn version_and_help() {
@@ -109,7 +109,7 @@ fn without_flags_the_cluster_has_one_member() {
 
 #[test]
 fn every_flag_has_an_environment_variable() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let arguments = lone.arguments();
     let variables: Vec<_> = arguments
         .chunks(2)
@@ -124,7 +124,7 @@ fn every_flag_has_an_environment_variable() {
 
 #[test]
 fn a_configuration_file_replaces_flags_and_variables() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let spec = &lone.spec;
     let text = format!(
         "name: infra0\ndata-dir: {}\nlisten-peer-urls: {p}\ninitial-advertise-peer-urls: {p}\n\

@@ -2,7 +2,7 @@
 
 use etcd_it::{Ctl, is_go_3_4};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 #[test]
 fn a_member_does_not_serve_while_it_defragments_its_database() {
@@ -10,7 +10,7 @@ fn a_member_does_not_serve_while_it_defragments_its_database() {
         eprintln!("NOT TESTED: --feature-gates: 3.4 does not have them");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     for (gate, expected) in [("false", 0), ("true", 1)] {
         let server = lone.start_with(&[&format!("--feature-gates=StopGRPCServiceOnDefrag={gate}")]);
         let _said = Ctl::ours(&[lone.spec.client_url()]).ok(&["defrag"]);
@@ -29,7 +29,7 @@ fn the_local_address_must_not_be_a_loopback_one() {
     if is_go_3_4() {
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = lone.start_with(&["--feature-gates=SetMemberLocalAddr=true"]);
     assert!(server.output().contains("unable to set a member local address"));
 }

@@ -4,12 +4,12 @@ use etcd_it::{Scratch, Server, cluster, is_go_3_4, prepare};
 use etcd_testkit::Signal;
 use serde_json::Value;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 const READY: &str = "ready to serve client requests";
 
 /// Starts a member with these flags, waits until it is healthy, stops it, and returns its standard error.
-fn log_of(lone: &Lone, more: &[&str]) -> String {
+fn log_of(lone: &SingleMember, more: &[&str]) -> String {
     let server = lone.start_with(more);
     server.signal(Signal::TERM);
     server.wait().stderr
@@ -47,7 +47,7 @@ fn json_and_console() {
         eprintln!("NOT TESTED: --log-format: 3.4 does not have it");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     for more in [&[][..], &["--log-format=json"][..]] {
         let log = log_of(&lone, more);
         let mut ready = false;
@@ -70,7 +70,7 @@ fn levels() {
         eprintln!("NOT TESTED: --log-level: 3.4 has another default logger");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let lines = |level: &str| {
         let log = log_of(&lone, &[&format!("--log-level={level}")]);
         let levels = log.lines().map(|line| {
@@ -95,7 +95,7 @@ fn outputs() {
         eprintln!("NOT TESTED: --log-outputs: 3.4 has another default logger");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let file = lone.scratch.text("etcd.log");
     let log = log_of(&lone, &["--log-outputs", &file]);
     assert!(!log.contains(READY), "only the file must have the logs: {log}");
@@ -121,7 +121,7 @@ fn rotation() {
         eprintln!("NOT TESTED: --enable-log-rotation: 3.4 does not have it");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let file = lone.scratch.text("etcd.log");
     std::fs::write(&file, vec![b'x'; 1 << 20]).unwrap();
     let rotated = ["--log-outputs", &file, "--enable-log-rotation", "--log-rotation-config-json"];

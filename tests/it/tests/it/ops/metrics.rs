@@ -9,7 +9,7 @@ use etcd_proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use etcd_proto::etcdserverpb::{AlarmRequest, AlarmType};
 use etcd_testkit::wait_until;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Prefixes of metrics that only Go's etcd has, and the reason. `docs/metrics.md` lists them.
 pub(crate) const MISSING: &[(&str, &str)] = &[
@@ -84,7 +84,7 @@ fn metrics_are_equal_to_those_of_etcd_3_5() {
 }
 
 fn compare_with(program: &Path) {
-    let (ours, theirs) = (Lone::new(), Lone::new());
+    let (ours, theirs) = (SingleMember::new(), SingleMember::new());
     let _our_server = ours.start();
     let _their_server = theirs.start_program(program);
     for lone in [&ours, &theirs] {
@@ -116,7 +116,7 @@ fn metrics_of_later_versions() {
     if is_go_3_4() {
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
     let mut watch = ctl.spawn(&["watch", "a", "--rev=1"]);

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use etcd_it::{DEADLINE, Server, foreign, server};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -30,7 +30,7 @@ struct Gone {
 }
 
 impl Pinger {
-    fn connect(lone: &Lone) -> Self {
+    fn connect(lone: &SingleMember) -> Self {
         let stream = TcpStream::connect(("127.0.0.1", lone.spec.client_port)).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
         let mut pinger = Self(stream);
@@ -110,16 +110,16 @@ fn too_many() -> Gone {
 }
 
 /// Runs the check with this server and with Debian's etcd, because the rule is that of etcd.
-fn with_every_server(min_time: &str, check: impl Fn(&Lone)) {
+fn with_every_server(min_time: &str, check: impl Fn(&SingleMember)) {
     let programs = [Some(server()), foreign("etcd")];
     for program in programs.iter().flatten() {
-        let lone = Lone::new();
+        let lone = SingleMember::new();
         let _server = start(&lone, program, min_time);
         check(&lone);
     }
 }
 
-fn start(lone: &Lone, program: &Path, min_time: &str) -> Server {
+fn start(lone: &SingleMember, program: &Path, min_time: &str) -> Server {
     let flag = format!("--grpc-keepalive-min-time={min_time}");
     let mut server = Server::start_program(program, &lone.scratch, lone.with(&[&flag]), &[]);
     lone.wait_for_health(&mut server);

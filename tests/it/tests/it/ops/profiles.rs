@@ -5,10 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use etcd_it::is_go_3_4;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Returns status and body of a path of the client port.
-fn get(lone: &Lone, path: &str) -> (u16, Vec<u8>) {
+fn get(lone: &SingleMember, path: &str) -> (u16, Vec<u8>) {
     let url = format!("{}{path}", lone.spec.client_url());
     let mut answer = ureq::get(&url).config().http_status_as_error(false).build().call().unwrap();
     (answer.status().as_u16(), answer.body_mut().read_to_vec().unwrap())
@@ -23,7 +23,7 @@ fn texts(profile: &[u8]) -> String {
 
 #[test]
 fn cpu_profiles_name_the_functions_of_the_server() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-pprof"]);
     let is_done = AtomicBool::new(false);
     let (status, profile) = std::thread::scope(|scope| {
@@ -50,7 +50,7 @@ fn cpu_profiles_name_the_functions_of_the_server() {
 
 #[test]
 fn heap_profiles_name_the_functions_that_allocate() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-pprof"]);
     let (status, profile) = get(&lone, "/debug/pprof/heap");
     assert_eq!(status, 200, "{}", String::from_utf8_lossy(&profile));
@@ -62,7 +62,7 @@ fn heap_profiles_name_the_functions_that_allocate() {
 
 #[test]
 fn profiles_are_off_by_default() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start();
     assert_eq!(get(&lone, "/debug/pprof/").0, 404);
     assert_eq!(get(&lone, "/debug/pprof/profile?seconds=1").0, 404);

@@ -4,7 +4,7 @@ use etcd_it::Ended;
 use etcd_testkit::Signal;
 
 use crate::load::{connect, put_many};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// After its clean-up, Go's etcd ends with the signal that it received. Exit code 0 is correct too.
 fn assert_graceful(ended: &Ended, signal: i32) {
@@ -14,7 +14,7 @@ fn assert_graceful(ended: &Ended, signal: i32) {
 #[test]
 fn sigterm_and_sigint_stop_a_member() {
     for (signal, number) in [(Signal::TERM, 15), (Signal::INT, 2)] {
-        let lone = Lone::new();
+        let lone = SingleMember::new();
         let runtime = etcd_it::runtime();
         let mut server = lone.start();
         server.wait_for_output("ready to serve client requests");
@@ -35,8 +35,8 @@ fn sigterm_and_sigint_stop_a_member() {
 
 #[test]
 fn a_member_that_waits_for_its_cluster_can_be_stopped() {
-    let lone = Lone::new();
-    let mut other = Lone::new().spec;
+    let lone = SingleMember::new();
+    let mut other = SingleMember::new().spec;
     other.name = "infra1".to_owned();
     let arguments = lone.arguments_in(&[lone.spec.clone(), other], "etcd-it");
     let server = etcd_it::Server::start(&lone.scratch, arguments);

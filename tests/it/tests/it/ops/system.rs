@@ -7,7 +7,7 @@ use std::process::Command;
 use etcd_it::{DEADLINE, Server, is_go_3_4, server};
 use etcd_testkit::wait_until;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 const READY: &str = "ready to serve client requests";
 
@@ -18,7 +18,7 @@ fn a_member_locks_its_memory_or_names_the_limit() {
         eprintln!("NOT TESTED: --memory-mlock: 3.4 does not have it");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let mut server = Server::start(&lone.scratch, lone.with(&["--memory-mlock"]));
     let decided = wait_until("the member to serve or to end", DEADLINE, || {
         let output = server.output();
@@ -45,7 +45,7 @@ fn the_log_goes_to_the_journal() {
         eprintln!("NOT TESTED: the journal: it needs this server and a mount namespace");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let journal = UnixDatagram::bind(lone.scratch.join("socket")).unwrap();
     journal.set_read_timeout(Some(DEADLINE)).unwrap();
     let script = format!(r#"{MOUNT} && ln -s "$PWD/socket" /run/systemd/journal && exec "$0" "$@""#);

@@ -19,7 +19,7 @@ use tokio::runtime::Runtime;
 use tokio_stream::wrappers::TcpListenerStream;
 use tonic::{Request, Response, Status};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// A span, and the resource that sent it.
 struct ReceivedSpan {
@@ -69,7 +69,7 @@ fn collect(runtime: &Runtime) -> (String, Receiver<ReceivedSpan>) {
     (address, seen)
 }
 
-fn start(lone: &Lone, address: &str, more: &[&str]) -> Server {
+fn start(lone: &SingleMember, address: &str, more: &[&str]) -> Server {
     let address = format!("--distributed-tracing-address={address}");
     let arguments = lone.with(&[&["--enable-distributed-tracing", &*address], more].concat());
     let mut server = Server::start_with(&lone.scratch, arguments, &[("OTEL_BSP_SCHEDULE_DELAY", "100")]);
@@ -115,7 +115,7 @@ fn spans_belong_to_the_traces_of_their_callers() {
     }
     let runtime = runtime();
     let (address, seen) = collect(&runtime);
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let names = ["--distributed-tracing-service-name=keys", "--distributed-tracing-instance-id=k-1"];
     let server = start(&lone, &address, &names);
     runtime.block_on(async {
@@ -159,7 +159,7 @@ fn steps_of_a_call_have_spans() {
     }
     let runtime = runtime();
     let (address, seen) = collect(&runtime);
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = start(&lone, &address, &[]);
     runtime.block_on(async {
         let mut client = KvClient::connect(lone.spec.client_url()).await.unwrap();
@@ -181,7 +181,7 @@ fn every_call_has_a_span_at_the_highest_rate() {
     }
     let runtime = runtime();
     let (address, seen) = collect(&runtime);
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let server = start(&lone, &address, &["--distributed-tracing-sampling-rate=1000000"]);
     runtime.block_on(async {
         let mut client = KvClient::connect(lone.spec.client_url()).await.unwrap();
@@ -212,7 +212,7 @@ fn without_a_collector_only_spans_are_lost() {
         return;
     }
     let port = etcd_testkit::reserve_ports(1).unwrap();
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let address = format!("127.0.0.1:{}", port[0].get());
     let server = start(&lone, &address, &["--distributed-tracing-sampling-rate=1000000"]);
     runtime().block_on(async {
@@ -222,7 +222,7 @@ fn without_a_collector_only_spans_are_lost() {
     server.signal(etcd_testkit::Signal::TERM);
     assert_eq!(server.wait().code, Some(0));
     let ended = Server::start(
-        &Lone::new().scratch,
+        &SingleMember::new().scratch,
         lone.with(&["--enable-distributed-tracing", "--distributed-tracing-address=a b"]),
     )
     .wait();

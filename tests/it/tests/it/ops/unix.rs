@@ -8,10 +8,10 @@ use etcd_it::{Ctl, Server, foreign};
 use etcd_testkit::{CertFiles, Security, Signal};
 
 use crate::discovery::Hosts;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Starts a member that listens on its port and on `url`.
-fn start(lone: &Lone, url: &str, more: &[&str]) -> Server {
+fn start(lone: &SingleMember, url: &str, more: &[&str]) -> Server {
     let urls = format!("--listen-client-urls={},{url}", lone.spec.client_url());
     let mut server = Server::start(&lone.scratch, lone.with(&[&[&*urls], more].concat()));
     server.wait_for_output("ready to serve client requests");
@@ -35,7 +35,7 @@ fn is_socket(path: &str) -> bool {
 
 #[test]
 fn clients_of_a_unix_socket() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let socket = lone.scratch.text("clients.sock");
     let url = format!("unix://{socket}");
     let server = start(&lone, &url, &["--advertise-client-urls", &url]);
@@ -58,7 +58,7 @@ fn clients_of_a_unix_socket() {
 
 #[test]
 fn an_old_socket_is_replaced_and_a_used_one_is_not() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let socket = lone.scratch.text("clients.sock");
     let url = format!("unix:{socket}");
     let server = start(&lone, &url, &[]);
@@ -67,7 +67,7 @@ fn an_old_socket_is_replaced_and_a_used_one_is_not() {
     assert!(is_socket(&socket), "the file must still exist");
     let server = start(&lone, &url, &[]);
 
-    let other = Lone::new();
+    let other = SingleMember::new();
     let flag = format!("--listen-client-urls={url}");
     let ended = Server::start(&other.scratch, other.with(&[&flag])).wait();
     assert_eq!(ended.code, Some(1), "{ended:?}");
@@ -79,7 +79,7 @@ fn an_old_socket_is_replaced_and_a_used_one_is_not() {
 
 #[test]
 fn certificates_on_a_unix_socket() {
-    let mut lone = Lone::new();
+    let mut lone = SingleMember::new();
     let (secure, http) = (lone.scratch.text("secure.sock"), lone.scratch.text("metrics.sock"));
     lone.spec.security = Security::Auto;
     let url = format!("unixs://{secure}");

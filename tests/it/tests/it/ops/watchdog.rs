@@ -7,7 +7,7 @@ use std::time::Duration;
 use etcd_it::{DEADLINE, Server, is_go_3_4};
 use etcd_testkit::reserve_ports;
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// The time after which systemd would restart the member.
 const LIMIT: Duration = Duration::from_secs(3);
@@ -33,7 +33,7 @@ fn a_member_whose_raft_thread_hangs_does_not_notify_the_watchdog() {
         eprintln!("NOT TESTED: etcd 3.4 does not notify the watchdog");
         return;
     }
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let socket = lone.scratch.join("systemd.sock");
     let systemd = Systemd(UnixDatagram::bind(&socket).unwrap());
     let port = reserve_ports(1).unwrap().remove(0);

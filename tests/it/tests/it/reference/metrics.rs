@@ -7,9 +7,9 @@ use etcd_testkit::{Probe, Security, wait_until};
 
 use super::compare;
 use crate::discovery::Hosts;
-use crate::lone::Lone;
 use crate::membership::join;
 use crate::ops::{MISSING, raise_alarm};
+use crate::single_member::SingleMember;
 
 /// The properties of one metric.
 #[derive(Default)]
@@ -55,7 +55,7 @@ fn the_page_of_metrics_is_up_to_date() {
     // From now on, the members are not healthy.
     raise_alarm(&first.client_url());
 
-    let mut secure = Lone::new();
+    let mut secure = SingleMember::new();
     secure.spec.security = Security::Auto;
     let _server = secure.start();
     let mut metrics = BTreeMap::new();

@@ -6,7 +6,7 @@ use etcd_it::{Ctl, foreign};
 use etcd_testkit::Leaf;
 
 use super::material::{Curl, certificates, probe, run, s_client, secure_member, start, text, wait_for_log};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 #[test]
 fn accepted_and_refused_clients() {
@@ -76,7 +76,7 @@ fn accepted_and_refused_clients() {
 }
 
 /// Runs `etcdctl` with the user's certificate.
-fn ctl(lone: &Lone, arguments: &[&str]) -> Option<String> {
+fn ctl(lone: &SingleMember, arguments: &[&str]) -> Option<String> {
     let files = certificates(&lone.spec);
     let ctl = Ctl::new(&[lone.spec.client_url()])?;
     let (ca, cert, key) = (text(&files.client_ca), text(&files.user.cert), text(&files.user.key));
@@ -184,7 +184,7 @@ fn the_common_name_is_the_user() {
 
 #[test]
 fn tls_on_a_plain_port_is_refused() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let material = super::material::Material::new(&lone.scratch);
     let Some(curl) = Curl::trusting(material.clients.cert()) else { return };
     let _server = lone.start();

@@ -5,7 +5,7 @@ use std::path::Path;
 use etcd_it::{Ctl, foreign};
 
 use super::material::{Curl, run, start};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Types of keys: a name, the first line of the file, and the arguments of `openssl`.
 const KEYS: [(&str, &str, &[&str]); 6] = [
@@ -38,7 +38,7 @@ fn openssl(program: &Path, arguments: &[&str], key: &str) {
 fn keys_of_every_type() {
     let Some(program) = foreign("openssl") else { return };
     for (kind, header, command) in KEYS {
-        let mut lone = Lone::new();
+        let mut lone = SingleMember::new();
         let (cert, key) = (lone.scratch.text("own.crt"), lone.scratch.text("own.key"));
         openssl(&program, command, &key);
         assert!(std::fs::read_to_string(&key).unwrap().contains(header), "{kind}");
@@ -69,7 +69,7 @@ fn keys_of_every_type() {
 #[test]
 fn certificates_of_x509_version_1() {
     let Some(program) = foreign("openssl") else { return };
-    let mut lone = Lone::new();
+    let mut lone = SingleMember::new();
     lone.spec.security = etcd_testkit::Security::Auto;
     let url = lone.spec.client_url();
     let Some(ctl) = Ctl::new(&[&url]) else { return };

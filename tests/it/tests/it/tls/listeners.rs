@@ -4,7 +4,7 @@ use etcd_it::Ctl;
 use etcd_testkit::{ReservedPort, reserve_ports};
 
 use super::material::{Curl, certificates, secure_member, start, text};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 fn url(scheme: &str, port: &ReservedPort) -> String {
     format!("{scheme}://127.0.0.1:{}", port.get())
@@ -69,7 +69,7 @@ fn metrics_and_clients_may_use_different_protocols() {
     assert!(curl.get(&metrics.replace("http://", "https://"), &[]).is_err(), "TLS on a plain port");
     drop(server);
 
-    let plain = Lone::new();
+    let plain = SingleMember::new();
     let metrics = url("https", &port[0]);
     let _server = start(
         &plain,

@@ -6,7 +6,7 @@ use std::process::{Command, Output, Stdio};
 use etcd_it::{DEADLINE, Scratch, Server, foreign};
 use etcd_testkit::{Authority, CertFiles, Certificates, Leaf, MemberSpec, Probe, Security, wait_until};
 
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Two CAs and their certificates in one directory.
 pub(crate) struct Material {
@@ -53,8 +53,8 @@ impl Material {
 }
 
 /// Creates a cluster of one member with TLS and certificates of [`Material`].
-pub(crate) fn secure_member() -> (Lone, Material) {
-    let mut lone = Lone::new();
+pub(crate) fn secure_member() -> (SingleMember, Material) {
+    let mut lone = SingleMember::new();
     let material = Material::new(&lone.scratch);
     lone.spec.security = Security::Files(material.member("infra0"));
     (lone, material)
@@ -122,14 +122,14 @@ pub(crate) fn s_client(openssl: &Path, address: &str, more: &[&str]) -> (bool, S
 }
 
 /// Starts a member, and waits until it is ready.
-pub(crate) fn start(lone: &Lone, more: &[&str]) -> Server {
+pub(crate) fn start(lone: &SingleMember, more: &[&str]) -> Server {
     let mut server = Server::start(&lone.scratch, lone.with(more));
     server.wait_for_output("ready to serve client requests");
     server
 }
 
 /// Returns a probe with the timeout of all other waits.
-pub(super) fn probe(lone: &Lone) -> Probe {
+pub(super) fn probe(lone: &SingleMember) -> Probe {
     Probe::with_timeout(&lone.spec, DEADLINE)
 }
 

@@ -8,18 +8,18 @@ use etcd_it::{Ended, Server};
 use etcd_testkit::{Security, Signal, reserve_ports};
 
 use super::material::{Curl, certificates, probe, secure_member, start};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Returns a member with https URLs, and its flags without certificates.
-fn https() -> (Lone, Vec<String>) {
-    let mut lone = Lone::new();
+fn https() -> (SingleMember, Vec<String>) {
+    let mut lone = SingleMember::new();
     lone.spec.security = Security::Auto;
     let arguments: Vec<String> =
         lone.arguments().into_iter().filter(|word| !word.ends_with("auto-tls")).collect();
     (lone, arguments)
 }
 
-fn refuse(lone: &Lone, arguments: &[String], more: &[&str]) -> Ended {
+fn refuse(lone: &SingleMember, arguments: &[String], more: &[&str]) -> Ended {
     let more = more.iter().map(|word| (*word).to_owned());
     let ended = Server::start(&lone.scratch, arguments.iter().cloned().chain(more)).wait();
     assert_eq!(ended.code, Some(1), "{ended:?}");
@@ -51,7 +51,7 @@ fn https_urls_need_certificates() {
         &ended,
         &format!("TLS key/cert (--cert-file, --key-file) must be provided for client url {url} with HTTPS"),
     );
-    let plain = Lone::new();
+    let plain = SingleMember::new();
     let ports = reserve_ports(1).unwrap();
     let url = format!("https://127.0.0.1:{}", ports[0].get());
     let ended = refuse(&plain, &plain.arguments(), &["--listen-metrics-urls", &url]);
@@ -106,7 +106,7 @@ fn invalid_files() {
 fn certificates_for_http_urls_are_ignored() {
     let (other, _material) = secure_member();
     let files = certificates(&other.spec);
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let path = |path: &Path| path.display().to_string();
     let server = start(
         &lone,
@@ -137,7 +137,7 @@ fn certificates_for_http_urls_are_ignored() {
 
 #[test]
 fn automatic_certificates_are_used_again() {
-    let mut lone = Lone::new();
+    let mut lone = SingleMember::new();
     lone.spec.security = Security::Auto;
     let server = start(&lone, &["--self-signed-cert-validity", "2"]);
     assert!(probe(&lone).health().unwrap());

@@ -18,7 +18,7 @@ use etcd_it::{Scratch, Server};
 use etcd_testkit::Security;
 
 use super::material::start;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 use pki::Files;
 
 /// The expected result of a handshake.
@@ -74,15 +74,15 @@ fn port_flags(own: &Files, trusted: &str) -> Vec<String> {
 }
 
 /// Returns a member with https URLs, which is not started yet.
-fn secure_lone() -> Lone {
-    let mut lone = Lone::new();
+fn secure_lone() -> SingleMember {
+    let mut lone = SingleMember::new();
     // The flags for certificates replace the automatic ones.
     lone.spec.security = Security::Auto;
     lone
 }
 
 /// Starts a member whose ports both use the certificate `own`, and trust the file `trusted`.
-fn start_member(own: &Files, trusted: &str, more: &[&str]) -> (Lone, Server) {
+fn start_member(own: &Files, trusted: &str, more: &[&str]) -> (SingleMember, Server) {
     let lone = secure_lone();
     let flags = port_flags(own, trusted);
     let flags: Vec<&str> = flags.iter().map(String::as_str).chain(more.iter().copied()).collect();

@@ -6,12 +6,12 @@ use etcd_it::{DiscoveredMembers, debian_etcd};
 use serde_json::Value;
 
 use super::http::send;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 #[test]
 fn real_members_bootstrap_and_a_fourth_is_refused() {
     let Some(etcd) = debian_etcd() else { return };
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-v2"]);
     let url =
         format!("{}/v2/keys/discovery/6c007a14875d53d9bf0ef5a6fc0257c817f0fb83", lone.spec.client_url());
@@ -40,7 +40,7 @@ fn real_members_bootstrap_and_a_fourth_is_refused() {
 /// the same for all.
 #[test]
 fn the_first_five_of_fifty_members_are_accepted() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-v2"]);
     let token = format!("{}/v2/keys/discovery/race", lone.spec.client_url());
     send("PUT", &format!("{token}/_config/size"), Some("value=5"));

@@ -9,13 +9,13 @@ use etcd_testkit::wait_until;
 use serde_json::Value;
 
 use super::http::{begin, send};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Runs the command of the guide with another host.
 #[test]
 fn the_command_of_the_guide_creates_a_discovery_token() {
     let Some(curl) = foreign("curl") else { return };
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-v2"]);
     let token = "discovery/6c007a14875d53d9bf0ef5a6fc0257c817f0fb83";
     let url = format!("{}/v2/keys/{token}/_config/size", lone.spec.client_url());
@@ -50,7 +50,7 @@ fn the_command_of_the_guide_creates_a_discovery_token() {
 
 #[test]
 fn headers_and_unsupported_methods() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-v2"]);
     let base = lone.spec.client_url();
     let made = send("PUT", &format!("{base}/v2/keys/a"), Some("value=1"));
@@ -84,7 +84,7 @@ fn headers_and_unsupported_methods() {
 /// A wait gets its headers at once, then its event. It is removed when the client disconnects.
 #[test]
 fn waits_get_events_and_are_removed() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-v2"]);
     let base = lone.spec.client_url();
     let watchers =
@@ -131,7 +131,7 @@ fn waits_get_events_and_are_removed() {
 
 #[test]
 fn keys_expire_and_invalid_requests_are_refused() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-v2"]);
     let base = lone.spec.client_url();
     let (_thread, reply) = begin(format!("{base}/v2/keys/short?wait=true&waitIndex=5"));
@@ -155,7 +155,7 @@ fn keys_expire_and_invalid_requests_are_refused() {
 
 #[test]
 fn v2_needs_a_flag() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-v2=false"]);
     assert_eq!(send("GET", &format!("{}/v2/keys", lone.spec.client_url()), None).status, 404);
 }
@@ -163,7 +163,7 @@ fn v2_needs_a_flag() {
 /// The v2 API has no users. So it refuses all requests while authentication is enabled.
 #[test]
 fn v2_is_refused_while_authentication_is_enabled() {
-    let lone = Lone::new();
+    let lone = SingleMember::new();
     let base = lone.spec.client_url();
     let Some(ctl) = Ctl::new(&[&base]) else { return };
     let _server = lone.start_with(&["--enable-v2"]);

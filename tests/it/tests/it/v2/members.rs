@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::http::{Reply, send, send_as};
 use crate::discovery::Hosts;
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 fn json(method: &str, url: &str, body: &str) -> Reply {
     send_as(method, url, "application/json", body)
@@ -73,10 +73,10 @@ fn a_member_is_added_changed_and_removed() {
 #[test]
 fn refusals_are_equal_to_etcd_3_4() {
     let Some(etcd) = debian_etcd() else { return };
-    let (ours, theirs) = (Lone::new(), Lone::new());
+    let (ours, theirs) = (SingleMember::new(), SingleMember::new());
     let _ours = ours.start_with(&["--enable-v2"]);
     let _theirs = theirs.start_program_with(&etcd, &["--enable-v2"]);
-    let ask = |lone: &Lone| -> Vec<(String, u16, Value)> {
+    let ask = |lone: &SingleMember| -> Vec<(String, u16, Value)> {
         let url = format!("{}/v2/members", lone.spec.client_url());
         let own = urls(&[&lone.spec.peer_url()]);
         let (new, none, odd) = (urls(&["http://127.0.0.1:1"]), urls(&[]), urls(&["http://x"]));
@@ -103,7 +103,7 @@ fn refusals_are_equal_to_etcd_3_4() {
         })
         .collect()
     };
-    let comparable = |lone: &Lone| {
+    let comparable = |lone: &SingleMember| {
         let port = lone.spec.peer_port.to_string();
         ask(lone)
             .into_iter()

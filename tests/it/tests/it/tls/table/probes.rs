@@ -9,7 +9,7 @@ use etcd_testkit::{reserve_ports, wait_until};
 
 use super::Verdict;
 use super::pki::{Files, Pki, read};
-use crate::lone::Lone;
+use crate::single_member::SingleMember;
 
 /// Lets `openssl` use weak keys and signatures, so that only the other side refuses.
 const NO_LIMITS: [&str; 2] = ["-cipher", "ALL:@SECLEVEL=0"];
@@ -46,7 +46,7 @@ pub(super) fn request(port: u16, files: Option<&Files>, arguments: &str) -> Stri
 
 /// Checks the verdict of both ports of a member.
 pub(super) fn check_ports(
-    (lone, server): &(Lone, Server),
+    (lone, server): &(SingleMember, Server),
     files: Option<&Files>,
     arguments: &str,
     verdict: Verdict,

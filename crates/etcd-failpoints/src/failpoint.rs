@@ -8,11 +8,11 @@ macro_rules! places {
         /// # Source
         /// The `gofail` comments below etcd's `server/`.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        pub enum Place {
+        pub enum Failpoint {
             $($(#[doc = $doc])+ $variant,)+
         }
 
-        impl Place {
+        impl Failpoint {
             /// All places.
             pub const ALL: &[Self] = &[$(Self::$variant,)+];
 
@@ -121,7 +121,7 @@ places! {
     BeforeProgressIfSync = "beforeProgressIfSync",
 }
 
-impl Place {
+impl Failpoint {
     /// Returns the place with this name.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|place| place.name() == name)

@@ -1,7 +1,7 @@
 //! Counts the data of responses that a client has not read yet.
 //!
 //! HTTP/2 buffers unread data for each request, and a client can send any number of requests. So each
-//! connection counts its unread bytes. Before a service creates a large response, it calls [`room`], which
+//! connection counts its unread bytes. Before a service creates a large response, it calls [`wait_for_capacity`], which
 //! waits while the client has too much unread data. The connections of a port also share a limit. If it is
 //! reached, the connection that has stalled longest is closed, by the rules of [`FairLimit`].
 
@@ -31,11 +31,11 @@ const STEP: usize = 64 << 10;
 
 thread_local! {
     /// The connection of the currently running task.
-    static CURRENT: RefCell<Option<Arc<Unread>>> = const { RefCell::new(None) };
+    static CURRENT: RefCell<Option<Arc<Backpressure>>> = const { RefCell::new(None) };
 }
 
 /// The unread bytes of one connection.
-pub(crate) struct Unread {
+pub(crate) struct Backpressure {
     bytes: AtomicUsize,
     /// The connection's share of the port's limit.
     share: Share,
@@ -50,10 +50,10 @@ pub(crate) struct Unread {
 /// A chunk of a response. It is dropped when it was written or discarded.
 struct Chunk {
     bytes: Bytes,
-    unread: Arc<Unread>,
+    unread: Arc<Backpressure>,
 }
 
-impl Unread {
+impl Backpressure {
     pub(crate) fn new(limit: &FairLimit, remote: Remote) -> Self {
         Self {
             bytes: AtomicUsize::new(0),
@@ -91,7 +91,7 @@ impl Unread {
         self.is_over.store(is_over, Ordering::Relaxed);
     }
 
-    fn has_room(&self) -> bool {
+    fn has_capacity(&self) -> bool {
         let unread = self.bytes.load(Ordering::Relaxed);
         unread < MAX_UNREAD && (unread < STEP || !self.is_over.load(Ordering::Relaxed))
     }
@@ -99,15 +99,15 @@ impl Unread {
     /// Returns whether a request can continue at once: the limits are not reached, and no other request is
     /// waiting.
     fn is_free(&self) -> bool {
-        self.bytes.load(Ordering::Relaxed) < STEP || (self.has_room() && self.turn.try_lock().is_ok())
+        self.bytes.load(Ordering::Relaxed) < STEP || (self.has_capacity() && self.turn.try_lock().is_ok())
     }
 
-    async fn room(&self) {
+    async fn wait_for_capacity(&self) {
         let _turn = self.turn.lock().await;
         loop {
             let mut taken = pin!(self.taken.notified());
             taken.as_mut().enable();
-            if self.has_room() {
+            if self.has_capacity() {
                 return;
             }
             taken.await;
@@ -125,14 +125,14 @@ impl Drop for Chunk {
     fn drop(&mut self) {
         let before = self.unread.bytes.fetch_sub(self.bytes.len(), Ordering::Relaxed);
         self.unread.share(before, before - self.bytes.len());
-        if self.unread.has_room() {
+        if self.unread.has_capacity() {
             self.unread.taken.notify_one();
         }
     }
 }
 
 /// Swaps `unread` with the connection of the current task.
-pub(crate) fn swap(unread: &mut Option<Arc<Unread>>) {
+pub(crate) fn swap(unread: &mut Option<Arc<Backpressure>>) {
     CURRENT.with_borrow_mut(|current| std::mem::swap(current, unread));
 }
 
@@ -141,8 +141,8 @@ pub(crate) fn swap(unread: &mut Option<Arc<Unread>>) {
 #[error("the client does not read its responses")]
 pub struct SlowClient;
 
-/// Returns whether [`room`] would return at once.
-pub fn has_room() -> bool {
+/// Returns whether [`wait_for_capacity`] would return at once.
+pub fn has_capacity() -> bool {
     CURRENT.with_borrow(|current| current.as_ref().is_none_or(|unread| unread.is_free()))
 }
 
@@ -151,9 +151,11 @@ pub fn has_room() -> bool {
 ///
 /// # Errors
 /// If the client has not read enough after ten seconds.
-pub async fn room() -> Result<(), SlowClient> {
+pub async fn wait_for_capacity() -> Result<(), SlowClient> {
     let behind = CURRENT.with_borrow(|current| current.as_ref().filter(|unread| !unread.is_free()).cloned());
     let Some(unread) = behind else { return Ok(()) };
     // Boxed because it is rare, so that the future of a request stays small.
-    Box::pin(tokio::time::timeout(PATIENCE, async move { unread.room().await })).await.map_err(|_| SlowClient)
+    Box::pin(tokio::time::timeout(PATIENCE, async move { unread.wait_for_capacity().await }))
+        .await
+        .map_err(|_| SlowClient)
 }

@@ -14,12 +14,12 @@ pub(crate) const MAX_WRITE: usize = 64 << 10;
 
 /// Data by its offset in the file. Invariant: the parts do not overlap.
 #[derive(Clone, Default)]
-pub(crate) struct Unwritten {
+pub(crate) struct DirtyPages {
     parts: BTreeMap<u64, Bytes>,
     bytes: usize,
 }
 
-impl Unwritten {
+impl DirtyPages {
     /// Returns the size of all parts.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn neighbours_are_written_together_and_in_order() {
         const PAGE: usize = MAX_WRITE / 4;
-        let mut unwritten = Unwritten::default();
+        let mut unwritten = DirtyPages::default();
         for page in [9, 3, 0, 4, 2, 1, 5] {
             unwritten.insert(u64::from(page) * PAGE as u64, vec![page; PAGE].into());
         }

@@ -16,7 +16,7 @@ const MAX_BACK_OFF: u32 = 256;
 /// Some clients only write again when they have seen their last write at a follower. Their appends follow soon, but never
 /// while the leader waits. So each useless wait doubles the number of quick appends before the next try.
 #[derive(Debug, Default)]
-pub(crate) struct Announcer {
+pub(crate) struct CommitNotifier {
     /// Counts quick appends since the last useless wait. A quick append follows an extra message within [`WAIT`].
     quick_appends: u32,
     /// The number of quick appends needed before the leader waits again; 0 after a useful wait.
@@ -27,7 +27,7 @@ pub(crate) struct Announcer {
     sent_at: Option<Instant>,
 }
 
-impl Announcer {
+impl CommitNotifier {
     /// Returns whether to send the commit index in an extra message now. `is_unknown` is whether a follower does not have
     /// it yet.
     pub(crate) fn is_due(&mut self, is_unknown: bool, now: Instant) -> bool {
@@ -53,7 +53,7 @@ impl Announcer {
         self.quick_appends += u32::from(self.sent_at.take().is_some_and(|sent| now < sent + WAIT));
     }
 
-    /// Returns the time at which [`Announcer::is_due`] must be called again.
+    /// Returns the time at which [`CommitNotifier::is_due`] must be called again.
     pub(crate) fn due_at(&self) -> Option<Instant> {
         self.waits_since.map(|since| since + WAIT)
     }
@@ -65,50 +65,50 @@ mod tests {
 
     #[test]
     fn a_leader_waits_only_if_appends_usually_follow() {
-        let mut announcer = Announcer::default();
+        let mut commit_notifier = CommitNotifier::default();
         let begun = Instant::now();
         let after = |waits: u32| begun + WAIT * waits;
-        assert!(announcer.is_due(true, after(0)), "a single write");
-        assert!(!announcer.is_due(false, after(0)));
-        announcer.appended(after(2));
-        assert!(announcer.is_due(true, after(3)), "the next write came late");
+        assert!(commit_notifier.is_due(true, after(0)), "a single write");
+        assert!(!commit_notifier.is_due(false, after(0)));
+        commit_notifier.appended(after(2));
+        assert!(commit_notifier.is_due(true, after(3)), "the next write came late");
 
-        announcer.appended(after(3) + WAIT / 2);
-        assert!(!announcer.is_due(true, after(10)), "the next write came soon, so another may follow");
-        assert_eq!(announcer.due_at(), Some(after(11)));
-        announcer.appended(after(10));
-        assert!(!announcer.is_due(false, after(10)), "the append had the commit index");
-        assert_eq!(announcer.due_at(), None);
+        commit_notifier.appended(after(3) + WAIT / 2);
+        assert!(!commit_notifier.is_due(true, after(10)), "the next write came soon, so another may follow");
+        assert_eq!(commit_notifier.due_at(), Some(after(11)));
+        commit_notifier.appended(after(10));
+        assert!(!commit_notifier.is_due(false, after(10)), "the append had the commit index");
+        assert_eq!(commit_notifier.due_at(), None);
 
-        assert!(!announcer.is_due(true, after(20)));
-        assert!(announcer.is_due(true, after(21)), "nothing followed");
-        assert!(announcer.is_due(true, after(30)), "so the next one is sent at once");
+        assert!(!commit_notifier.is_due(true, after(20)));
+        assert!(commit_notifier.is_due(true, after(21)), "nothing followed");
+        assert!(commit_notifier.is_due(true, after(30)), "so the next one is sent at once");
     }
 
     /// Returns how many of 1000 writes wait, and how many need an extra message.
-    fn write(announcer: &mut Announcer, now: &mut Instant, reads_at_follower: bool) -> (u32, u32) {
+    fn write(commit_notifier: &mut CommitNotifier, now: &mut Instant, reads_at_follower: bool) -> (u32, u32) {
         let (mut waits, mut messages) = (0, 0);
         for _write in 0..1000 {
-            let mut is_sent = announcer.is_due(true, *now);
+            let mut is_sent = commit_notifier.is_due(true, *now);
             waits += u32::from(!is_sent);
             if reads_at_follower && !is_sent {
                 *now += WAIT;
-                is_sent = announcer.is_due(true, *now);
+                is_sent = commit_notifier.is_due(true, *now);
             }
             messages += u32::from(is_sent);
             *now += WAIT / 2;
-            announcer.appended(*now);
-            announcer.is_due(false, *now);
+            commit_notifier.appended(*now);
+            commit_notifier.is_due(false, *now);
         }
         (waits, messages)
     }
 
     #[test]
     fn a_leader_rarely_waits_for_a_client_that_waits_for_a_follower() {
-        let (mut announcer, mut now) = (Announcer::default(), Instant::now());
-        assert_eq!(write(&mut announcer, &mut now, true), (11, 1000));
-        let (_, messages) = write(&mut announcer, &mut now, false);
+        let (mut commit_notifier, mut now) = (CommitNotifier::default(), Instant::now());
+        assert_eq!(write(&mut commit_notifier, &mut now, true), (11, 1000));
+        let (_, messages) = write(&mut commit_notifier, &mut now, false);
         assert!(messages <= MAX_BACK_OFF, "a client that only writes needs {messages} messages");
-        assert_eq!(write(&mut announcer, &mut now, false), (1000, 0));
+        assert_eq!(write(&mut commit_notifier, &mut now, false), (1000, 0));
     }
 }

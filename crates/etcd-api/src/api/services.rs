@@ -17,7 +17,7 @@ const NO_HTTP_HERE: &str = "HTTP is served at --listen-client-http-urls\n";
 
 /// The part of the API that a listener serves.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Surface {
+pub enum ServiceSet {
     /// gRPC and HTTP: `--listen-client-urls`
     #[default]
     All,
@@ -29,7 +29,7 @@ pub enum Surface {
     Metrics,
 }
 
-impl Surface {
+impl ServiceSet {
     pub(crate) const fn has_grpc(self) -> bool {
         matches!(self, Self::All | Self::Grpc)
     }
@@ -38,10 +38,10 @@ impl Surface {
 impl Api {
     /// Returns the API for a listener that serves only a part of it.
     #[must_use]
-    pub fn on(&self, surface: Surface) -> Self {
+    pub fn on(&self, services: ServiceSet) -> Self {
         let mut api = self.clone();
-        api.surface = surface;
-        if surface == Surface::Metrics {
+        api.services = services;
+        if services == ServiceSet::Metrics {
             api.http = plain::metrics_router(Arc::clone(&self.shared));
         }
         api
@@ -55,19 +55,21 @@ impl Api {
     /// Finds the function that answers a request. Refuses requests that this listener does not serve.
     pub(super) fn route(&self, request: Request<RequestBody>, client: &Client) -> Route {
         if grpc::is_call(&request) {
-            return if self.surface.has_grpc() {
+            return if self.services.has_grpc() {
                 self.route_grpc(request, client.remote)
             } else {
                 Route::Refused(Status::unimplemented("gRPC is not served here, but at --listen-client-urls"))
             };
         }
-        match self.surface {
-            Surface::Grpc => {
+        match self.services {
+            ServiceSet::Grpc => {
                 let answer = plain::text(StatusCode::NOT_FOUND, NO_HTTP_HERE).map(Body::http);
                 Route::Http(Box::pin(std::future::ready(answer)))
             }
-            Surface::Metrics => Route::Http(Box::pin(route(self.http.clone(), request))),
-            Surface::All | Surface::Http => Route::Http(Box::pin(self.clone().web(request, client.clone()))),
+            ServiceSet::Metrics => Route::Http(Box::pin(route(self.http.clone(), request))),
+            ServiceSet::All | ServiceSet::Http => {
+                Route::Http(Box::pin(self.clone().web(request, client.clone())))
+            }
         }
     }
 

@@ -22,7 +22,7 @@ use crate::{Budget, RangeError, Store};
 ///
 /// Read it after the transaction has committed. Most responses have nothing to read and are already complete.
 /// Compactions wait for the others, like for a [`crate::RangeReader`].
-pub struct Unread<T> {
+pub struct LazyResponse<T> {
     answer: T,
     fill: Fill<T>,
     reads: Option<Box<Reads>>,
@@ -43,7 +43,7 @@ struct Read {
     at: Revision,
 }
 
-impl<T: Default> Unread<T> {
+impl<T: Default> LazyResponse<T> {
     /// Reads the missing rows and returns the response. After that, the response is empty.
     ///
     /// # Errors
@@ -58,7 +58,7 @@ impl<T: Default> Unread<T> {
     }
 }
 
-impl<T> Unread<T> {
+impl<T> LazyResponse<T> {
     /// Returns whether there are rows to read.
     pub const fn has_reads(&self) -> bool {
         self.reads.is_some()
@@ -86,10 +86,10 @@ impl Drop for Reads {
     }
 }
 
-impl<T: fmt::Debug> fmt::Debug for Unread<T> {
+impl<T: fmt::Debug> fmt::Debug for LazyResponse<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let left = self.reads.as_ref().map_or(0, |reads| reads.left.len());
-        f.debug_struct("Unread").field("answer", &self.answer).field("left", &left).finish()
+        f.debug_struct("LazyResponse").field("answer", &self.answer).field("left", &left).finish()
     }
 }
 
@@ -113,14 +113,14 @@ impl PendingReads {
 
     /// Combines the response with its missing ranges. There must be no new compaction since the first range
     /// was added.
-    pub(crate) fn finish<T>(self, answer: T, fill: Fill<T>, store: &Store) -> Unread<T> {
+    pub(crate) fn finish<T>(self, answer: T, fill: Fill<T>, store: &Store) -> LazyResponse<T> {
         let pinned = self.reads.iter().map(|read| read.at.last_complete()).min();
         let reads = pinned.map(|pinned| {
             // The pin is released when the reads are dropped.
             std::mem::forget(store.inner().pins.pin(pinned));
             Box::new(Reads { store: store.clone(), pinned, left: self.reads })
         });
-        Unread { answer, fill, reads }
+        LazyResponse { answer, fill, reads }
     }
 }
 

@@ -9,12 +9,12 @@ use crate::slots::Slot;
 
 /// The turn of a request that delays all others while it is applied. Such requests run one after another. Dropping the
 /// turn starts the next one.
-pub struct Turn {
+pub struct ExclusivePermit {
     slot: Slot,
     runtime: Handle,
 }
 
-impl Turn {
+impl ExclusivePermit {
     /// Requires a Tokio runtime.
     pub(crate) fn new(slot: Slot) -> Self {
         Self { slot, runtime: Handle::current() }
@@ -30,8 +30,8 @@ impl Turn {
     }
 }
 
-impl fmt::Debug for Turn {
+impl fmt::Debug for ExclusivePermit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Turn").finish_non_exhaustive()
+        f.debug_struct("ExclusivePermit").finish_non_exhaustive()
     }
 }

@@ -15,7 +15,7 @@ use super::call::with_content_type;
 
 /// A part of a response.
 #[derive(Debug)]
-pub(crate) enum Part {
+pub(crate) enum Chunk {
     /// Messages with their frames, or a piece of one.
     Bytes(Bytes),
     /// The end of the response, after a complete message.
@@ -25,9 +25,9 @@ pub(crate) enum Part {
 }
 
 /// Gives the parts of a response.
-pub(crate) trait Parts: Send + 'static {
+pub(crate) trait ChunkSource: Send + 'static {
     /// Returns the next part. It is not called again after the end.
-    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Part>;
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Chunk>;
 
     /// Returns a token that is cancelled when the response must end, even if the client does not read it.
     fn ended(&self) -> Option<&CancellationToken> {

@@ -4,8 +4,8 @@ use super::*;
 use crate::{AuthError, Identity, Kind, Permission, password};
 
 /// Returns root, and ann, who may read `a`..`c` and write `b`.
-fn accounts() -> Accounts {
-    let mut accounts = Accounts::default();
+fn accounts() -> AuthStore {
+    let mut accounts = AuthStore::default();
     for name in ["root", "ann"] {
         drop(accounts.add_user(name, "hash", false).unwrap());
     }
@@ -18,7 +18,7 @@ fn accounts() -> Accounts {
     accounts
 }
 
-fn now(accounts: &Accounts, user: &str) -> Identity {
+fn now(accounts: &AuthStore, user: &str) -> Identity {
     Identity::new(user, accounts.revision())
 }
 
@@ -85,7 +85,7 @@ fn only_root_may_administer_and_users_see_themselves() {
 fn only_successful_changes_increase_the_revision() {
     let mut accounts = accounts();
     let before = (accounts.revision(), format!("{accounts:?}"));
-    type Change = dyn Fn(&mut Accounts) -> Result<Touched, AuthError>;
+    type Change = dyn Fn(&mut AuthStore) -> Result<Touched, AuthError>;
     let refusals: [(AuthError, &Change); 18] = [
         (AuthError::UserEmpty, &|a| a.add_user("", "", false)),
         (AuthError::UserExists, &|a| a.add_user("ann", "", false)),
@@ -127,7 +127,7 @@ fn only_successful_changes_increase_the_revision() {
 
 #[test]
 fn enabling_needs_root() {
-    let mut accounts = Accounts::default();
+    let mut accounts = AuthStore::default();
     assert_eq!(accounts.enable(), Err(AuthError::RootUserNotExist));
     drop(accounts.add_user("root", "", true).unwrap());
     assert_eq!(accounts.enable(), Err(AuthError::RootRoleNotExist));
@@ -147,7 +147,7 @@ fn enabling_needs_root() {
 fn an_impossible_login_takes_the_same_time() {
     // The password of the decoy is known.
     const KNOWN: &str = "U*U";
-    let mut accounts = Accounts::default();
+    let mut accounts = AuthStore::default();
     let hash = password::hash(KNOWN, 5, [7; 16]).unwrap();
     drop(accounts.add_user("root", hash, false).unwrap());
     drop(accounts.add_user("robot", "", true).unwrap());
@@ -172,7 +172,7 @@ fn an_impossible_login_takes_the_same_time() {
 
 #[test]
 fn unknown_users_have_the_cost_of_stored_hashes() {
-    let mut accounts = Accounts::default();
+    let mut accounts = AuthStore::default();
     for (name, cost) in [("bob", 6), ("root", 4)] {
         drop(accounts.add_user(name, password::decoy(cost), false).unwrap());
     }
@@ -187,7 +187,7 @@ fn unknown_users_have_the_cost_of_stored_hashes() {
 
 #[test]
 fn a_permission_replaces_only_the_first_one_of_its_key() {
-    let mut accounts = Accounts::default();
+    let mut accounts = AuthStore::default();
     drop(accounts.add_role("role").unwrap());
     for (kind, end) in [(Kind::Read, ""), (Kind::ReadWrite, ""), (Kind::Write, "b"), (Kind::Read, "b")] {
         drop(accounts.grant_permission("role", Permission::new(kind, "a", end)).unwrap());
@@ -200,7 +200,7 @@ fn a_permission_replaces_only_the_first_one_of_its_key() {
 
 #[test]
 fn debug_output_has_no_hashes() {
-    let mut accounts = Accounts::default();
+    let mut accounts = AuthStore::default();
     drop(accounts.add_user("ann", "s3cret", false).unwrap());
     assert!(!format!("{accounts:?}").contains("s3cret"));
 }
@@ -210,7 +210,7 @@ fn change() -> impl Strategy<Value = (u8, usize, usize, u8, u8)> {
     (0..8_u8, 0..3_usize, 0..3_usize, 0..4_u8, 0..5_u8)
 }
 
-fn apply(accounts: &mut Accounts, (what, user, role, key, end): (u8, usize, usize, u8, u8)) {
+fn apply(accounts: &mut AuthStore, (what, user, role, key, end): (u8, usize, usize, u8, u8)) {
     let user = ["root", "ann", "bob"][user];
     let role = ["root", "r1", "r2"][role];
     let key = vec![b'a' + key];
@@ -238,13 +238,13 @@ proptest! {
     /// The cached permissions after many changes must be equal to those that are computed from the stored rows.
     #[test]
     fn the_cache_is_equal_to_that_of_restored_accounts(changes in proptest::collection::vec(change(), 0..60)) {
-        let mut accounts = Accounts::default();
+        let mut accounts = AuthStore::default();
         for change in changes {
             apply(&mut accounts, change);
         }
         let users: Vec<User> = accounts.users().cloned().collect();
         let roles: Vec<Role> = accounts.roles().cloned().collect();
-        let fresh = Accounts::restore(accounts.is_enabled(), accounts.revision(), users, roles);
+        let fresh = AuthStore::restore(accounts.is_enabled(), accounts.revision(), users, roles);
         prop_assert_eq!(format!("{accounts:?}"), format!("{fresh:?}"));
     }
 }

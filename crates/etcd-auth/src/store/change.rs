@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{Accounts, ROOT, Role, User};
+use super::{AuthStore, ROOT, Role, User};
 use crate::{AuthError, Permission};
 
 /// The parts that a change has modified. The caller must store them again, or remove them from storage if
@@ -35,7 +35,7 @@ impl Touched {
 }
 
 /// Users.
-impl Accounts {
+impl AuthStore {
     /// Checks that a user with this name can be added.
     ///
     /// # Errors
@@ -50,7 +50,7 @@ impl Accounts {
     /// Adds a user without roles. `password` is the hash; it may be empty.
     ///
     /// # Errors
-    /// See [`Accounts::can_add_user`].
+    /// See [`AuthStore::can_add_user`].
     pub fn add_user(
         &mut self,
         name: &str,
@@ -128,7 +128,7 @@ impl Accounts {
 }
 
 /// Roles.
-impl Accounts {
+impl AuthStore {
     /// Adds a role without permissions.
     ///
     /// # Errors
@@ -221,7 +221,7 @@ impl Accounts {
 }
 
 /// Enabling and disabling authentication.
-impl Accounts {
+impl AuthStore {
     /// Enables authentication. The revision stays the same.
     ///
     /// # Errors

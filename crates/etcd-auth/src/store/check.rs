@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use bytes::Bytes;
 
-use super::Accounts;
+use super::AuthStore;
 use crate::{AuthError, Identity, password};
 
 /// Maximum length of a name for which a login takes its full time even if there is no such user. A login with a longer
@@ -37,7 +37,7 @@ impl fmt::Debug for LoginCheck {
     }
 }
 
-impl Accounts {
+impl AuthStore {
     /// Checks that `caller` may read these keys. `range_end` is that of a range request.
     ///
     /// # Errors
@@ -50,7 +50,7 @@ impl Accounts {
     /// Checks that `caller` may write or delete these keys.
     ///
     /// # Errors
-    /// Like [`Accounts::may_read`].
+    /// Like [`AuthStore::may_read`].
     pub fn may_write(&self, caller: &Identity, key: &[u8], range_end: &[u8]) -> Result<(), AuthError> {
         self.may(caller, |account| account.writes.cover(key, range_end))
     }
@@ -59,7 +59,7 @@ impl Accounts {
     /// `key`. It is called once for each range that `caller` may write, however many keys there are.
     ///
     /// # Errors
-    /// Like [`Accounts::may_read`]; none if there are no keys.
+    /// Like [`AuthStore::may_read`]; none if there are no keys.
     pub fn may_write_all(
         &self,
         caller: &Identity,
@@ -69,10 +69,10 @@ impl Accounts {
         self.may(caller, |account| account.writes.cover_all(first, next))
     }
 
-    /// Like [`Accounts::may_write_all`], for reads.
+    /// Like [`AuthStore::may_write_all`], for reads.
     ///
     /// # Errors
-    /// Like [`Accounts::may_read`]; none if there are no keys.
+    /// Like [`AuthStore::may_read`]; none if there are no keys.
     pub fn may_read_all(
         &self,
         caller: &Identity,
@@ -105,7 +105,7 @@ impl Accounts {
     /// Checks that `caller` may see the user `name`. Users may see themselves.
     ///
     /// # Errors
-    /// Like [`Accounts::may_administer`].
+    /// Like [`AuthStore::may_administer`].
     pub fn may_see_user(&self, caller: &Identity, name: &str) -> Result<(), AuthError> {
         self.may_administer(caller).or_else(|error| if caller.user() == name { Ok(()) } else { Err(error) })
     }
@@ -113,7 +113,7 @@ impl Accounts {
     /// Checks that `caller` may see the role `name`. Users may see their own roles.
     ///
     /// # Errors
-    /// Like [`Accounts::may_administer`].
+    /// Like [`AuthStore::may_administer`].
     pub fn may_see_role(&self, caller: &Identity, name: &str) -> Result<(), AuthError> {
         let own = || self.user(caller.user()).is_some_and(|user| user.has_role(name));
         self.may_administer(caller).or_else(|error| if own() { Ok(()) } else { Err(error) })

@@ -11,16 +11,16 @@ use etcd_config::{ClusterState, Discovery};
 use etcd_membership::Urls;
 use tracing::{info, warn};
 
+use crate::bootstrap::probe::resolve_initial_cluster;
 use crate::disk::data_dir::DataDir;
 use crate::disk::log;
-use crate::origin::probe::resolve_initial_cluster;
 use crate::settings::Settings;
 use crate::start_error::StartError;
 use crate::tls;
 
 /// The flags that describe the cluster. They are only used if there is no log.
 #[derive(Debug)]
-pub(crate) struct OriginSettings {
+pub(crate) struct BootstrapSettings {
     pub(crate) name: String,
     pub(crate) peer_urls: Urls,
     pub(crate) initial_cluster: String,
@@ -34,21 +34,21 @@ pub(crate) struct OriginSettings {
 }
 
 /// The source of the member's identity and of its list of members.
-pub(crate) enum Origin {
+pub(crate) enum BootstrapSource {
     /// The log of an earlier start.
     Log,
     /// The flags, because there is no log. They describe this cluster.
     Flags(InitialCluster),
 }
 
-impl Origin {
+impl BootstrapSource {
     /// Checks whether there is a log. Otherwise resolves the initial cluster.
     ///
     /// # Errors
     /// [`StartError`] if the directory cannot be read, or if the cluster cannot be resolved.
     pub(crate) async fn find(settings: &Settings) -> Result<Self, StartError> {
         if log::exists(&settings.paths.wal)? {
-            warn_of_ignored_discovery(&settings.origin.discovery, &settings.paths);
+            warn_of_ignored_discovery(&settings.bootstrap.discovery, &settings.paths);
             return Ok(Self::Log);
         }
         resolve(settings).await.map(Self::Flags)
@@ -67,7 +67,7 @@ impl Origin {
 pub(crate) async fn resolve(settings: &Settings) -> Result<InitialCluster, StartError> {
     // Without valid certificates, the flags can still be checked. Only requests to other members are not possible.
     let client_tls = tls::for_bootstrap(&settings.tls);
-    let resolved = resolve_initial_cluster(&settings.origin, client_tls.as_ref().ok().cloned()).await;
+    let resolved = resolve_initial_cluster(&settings.bootstrap, client_tls.as_ref().ok().cloned()).await;
     let initial = match (resolved, client_tls) {
         (Err(StartError::Bootstrap(BootstrapError::Unreachable { .. })), Err(error)) => {
             return Err(error.into());

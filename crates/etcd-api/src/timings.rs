@@ -10,13 +10,13 @@ use pin_project_lite::pin_project;
 use tokio::task::futures::TaskLocalFuture;
 
 tokio::task_local! {
-    static PRESENT: Cell<Delays>;
+    static PRESENT: Cell<RequestTimings>;
 }
 
 /// The parts of the time that a call takes, for the log of slow calls. The rest is spent in the connection, on permission
 /// checks and on encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Delays {
+pub struct RequestTimings {
     /// Until a linearizable read knew that this member is up to date, or until the leader answered about a lease.
     pub confirm: Delay,
     /// Until a majority of the members had the entry in their synced logs.
@@ -43,9 +43,9 @@ pub enum Wait {
 }
 
 impl Wait {
-    /// Reports that the current call begins this step. The next [`Delays::report`] ends it.
+    /// Reports that the current call begins this step. The next [`RequestTimings::report`] ends it.
     pub fn begin(self) {
-        Delays { waiting_for: Some(self), ..Delays::default() }.report();
+        RequestTimings { waiting_for: Some(self), ..RequestTimings::default() }.report();
     }
 
     pub(crate) const fn name(self) -> &'static str {
@@ -82,7 +82,7 @@ impl Delay {
     }
 }
 
-impl Delays {
+impl RequestTimings {
     /// Adds measured delays to the current call. A replica calls it in the task of the call; elsewhere it does nothing.
     pub fn report(self) {
         let _not_in_a_call = PRESENT.try_with(|present| {
@@ -106,13 +106,13 @@ impl Delays {
 
 pin_project! {
     /// A call and its parts. An `async` function would need the memory of the call twice.
-    pub(crate) struct WithDelays<C: Future, F: Fn(Delays)> {
+    pub(crate) struct WithDelays<C: Future, F: Fn(RequestTimings)> {
         #[pin]
-        call: TaskLocalFuture<Cell<Delays>, C>,
+        call: TaskLocalFuture<Cell<RequestTimings>, C>,
         on_cancel: F,
     }
 
-    impl<C: Future, F: Fn(Delays)> PinnedDrop for WithDelays<C, F> {
+    impl<C: Future, F: Fn(RequestTimings)> PinnedDrop for WithDelays<C, F> {
         fn drop(this: Pin<&mut Self>) {
             let this = this.project();
             if let Some(delays) = this.call.take_value() {
@@ -122,8 +122,8 @@ pin_project! {
     }
 }
 
-impl<C: Future, F: Fn(Delays)> Future for WithDelays<C, F> {
-    type Output = (C::Output, Delays);
+impl<C: Future, F: Fn(RequestTimings)> Future for WithDelays<C, F> {
+    type Output = (C::Output, RequestTimings);
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         let mut call = self.project().call;
@@ -140,20 +140,26 @@ mod tests {
     async fn parts_belong_to_the_call_that_reports_them() {
         let (second, nothing) = (Delay::from(Duration::from_secs(1)), Delay::from(Duration::ZERO));
         let never = |_| panic!("a complete call is not cancelled");
-        let slow = Delays::of(
+        let slow = RequestTimings::of(
             async {
                 Wait::ReadIndex.begin();
-                Delays { confirm: second, ..Delays::default() }.report();
+                RequestTimings { confirm: second, ..RequestTimings::default() }.report();
                 tokio::task::yield_now().await;
-                Delays { log: second, apply: nothing, ..Delays::default() }.report();
+                RequestTimings { log: second, apply: nothing, ..RequestTimings::default() }.report();
             },
             never,
         );
-        let quick = Delays::of(async { Delays { log: nothing, ..Delays::default() }.report() }, never);
+        let quick = RequestTimings::of(
+            async { RequestTimings { log: nothing, ..RequestTimings::default() }.report() },
+            never,
+        );
         let (((), slow), ((), quick)) = tokio::join!(slow, quick);
-        assert_eq!(slow, Delays { confirm: second, log: second, apply: nothing, ..Delays::default() });
-        assert_eq!(quick, Delays { log: nothing, ..Delays::default() });
-        Delays { log: second, ..Delays::default() }.report();
+        assert_eq!(
+            slow,
+            RequestTimings { confirm: second, log: second, apply: nothing, ..RequestTimings::default() }
+        );
+        assert_eq!(quick, RequestTimings { log: nothing, ..RequestTimings::default() });
+        RequestTimings { log: second, ..RequestTimings::default() }.report();
         assert_eq!((second.ms(), nothing.ms(), Delay::default().ms()), (Some(1000), Some(0), None));
     }
 }

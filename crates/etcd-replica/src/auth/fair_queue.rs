@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 /// a client waits for at most one piece of work of each other address, even if that address has many more. Addresses
 /// are grouped by their [`network`]. Clients without an address share one queue. Clones share the state.
 #[derive(Clone)]
-pub(crate) struct Turns(Arc<Mutex<Queues>>);
+pub(crate) struct FairQueue(Arc<Mutex<Queues>>);
 
 struct Queues {
     /// The number of free turns.
@@ -26,13 +26,13 @@ struct Queues {
 
 struct Queue {
     address: Option<IpAddr>,
-    waiting: VecDeque<oneshot::Sender<Turn>>,
+    waiting: VecDeque<oneshot::Sender<Permit>>,
 }
 
 /// Allows one piece of work to run. When it is dropped, the next address gets the turn.
-struct Turn(Turns);
+struct Permit(FairQueue);
 
-impl Turns {
+impl FairQueue {
     /// `at_once` is the maximum number of pieces of work that run, and `limit` the maximum number that wait.
     pub(crate) fn new(at_once: usize, limit: usize) -> Self {
         Self(Arc::new(Mutex::new(Queues { free: at_once, limit, queues: VecDeque::new() })))
@@ -57,16 +57,16 @@ impl Turns {
         done.await.map_err(|_| Error::Stopped)
     }
 
-    async fn take(&self, address: Option<IpAddr>) -> Result<Turn, Error> {
+    async fn take(&self, address: Option<IpAddr>) -> Result<Permit, Error> {
         let entered = self.0.lock().enter(address.map(network))?;
         match entered {
             Some(waiter) => waiter.await.map_err(|_| Error::TooManyRequests),
-            None => Ok(Turn(self.clone())),
+            None => Ok(Permit(self.clone())),
         }
     }
 }
 
-impl Drop for Turn {
+impl Drop for Permit {
     fn drop(&mut self) {
         let next = self.0.0.lock().leave();
         if let Some(waiter) = next {
@@ -78,7 +78,7 @@ impl Drop for Turn {
 
 impl Queues {
     /// Takes a free turn, or adds the client to the queue of its address.
-    fn enter(&mut self, address: Option<IpAddr>) -> Result<Option<oneshot::Receiver<Turn>>, Error> {
+    fn enter(&mut self, address: Option<IpAddr>) -> Result<Option<oneshot::Receiver<Permit>>, Error> {
         if self.free > 0 {
             self.free -= 1;
             return Ok(None);
@@ -95,7 +95,7 @@ impl Queues {
     }
 
     /// Ends a turn. Returns the first client of the next address, if a client is waiting.
-    fn leave(&mut self) -> Option<oneshot::Sender<Turn>> {
+    fn leave(&mut self) -> Option<oneshot::Sender<Permit>> {
         let Some(mut next) = self.queues.pop_front() else {
             self.free += 1;
             return None;

@@ -12,14 +12,14 @@ use etcd_storage::Bucket;
 
 use super::{Fixture, bytes, delete, put, range};
 use crate::revision::Revision;
-use crate::{Budget, RangeError, Unread};
+use crate::{Budget, LazyResponse, RangeError};
 
 fn txn(operations: Vec<Request>) -> TxnRequest {
     let success = operations.into_iter().map(|request| RequestOp { request: Some(request) }).collect();
     TxnRequest { success, ..TxnRequest::default() }
 }
 
-fn run(fixture: &mut Fixture, request: &TxnRequest) -> Unread<TxnResponse> {
+fn run(fixture: &mut Fixture, request: &TxnRequest) -> LazyResponse<TxnResponse> {
     let mut txn = fixture.begin();
     let answer = txn.txn(request, &|_| true).unwrap();
     txn.commit().unwrap();

@@ -8,14 +8,14 @@ use etcd_config::Discovery;
 use etcd_discovery::{Password, V2Options, V3Options};
 use etcd_net::Resolver;
 
-use crate::origin::OriginSettings;
+use crate::bootstrap::BootstrapSettings;
 use crate::start_error::StartError;
 
 /// Returns the mechanism for the flags. `etcd_config` has already refused flags that exclude each other.
 ///
 /// # Errors
 /// [`StartError`] if the certificates or the name server cannot be used.
-pub(crate) async fn mechanism(settings: &OriginSettings) -> Result<Mechanism, StartError> {
+pub(crate) async fn mechanism(settings: &BootstrapSettings) -> Result<Mechanism, StartError> {
     let Discovery {
         url,
         proxy,

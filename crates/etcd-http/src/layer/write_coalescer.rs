@@ -7,7 +7,7 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf as _, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::Layer;
+use super::IoLayer;
 
 /// The maximum size of a write that is kept. Copying more costs about as much as a system call.
 const SMALL: usize = 8 << 10;
@@ -19,12 +19,12 @@ const MAX_KEPT: usize = 64 << 10;
 ///
 /// No data is left behind: a skipped flush wakes the connection, which flushes again whenever it runs.
 #[derive(Debug, Default)]
-pub(crate) struct JoinedWrites {
+pub(crate) struct WriteCoalescer {
     kept: BytesMut,
     skips_flush: bool,
 }
 
-impl JoinedWrites {
+impl WriteCoalescer {
     fn poll_send(
         &mut self,
         stream: &mut (impl AsyncWrite + Unpin),
@@ -43,7 +43,7 @@ impl JoinedWrites {
     }
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for JoinedWrites {
+impl<S: AsyncRead + AsyncWrite + Unpin> IoLayer<S> for WriteCoalescer {
     fn poll_write(
         &mut self,
         stream: &mut S,
@@ -94,7 +94,7 @@ mod tests {
     #[tokio::test]
     async fn messages_leave_with_the_trailers_or_with_the_second_flush() {
         let (stream, mut client) = duplex(MAX_KEPT);
-        let mut stream = Layered::new(stream, JoinedWrites::default());
+        let mut stream = Layered::new(stream, WriteCoalescer::default());
         for trailers in ["end", ""] {
             let mut read = Vec::new();
             write_message(&mut stream, b"1").await;
@@ -110,7 +110,7 @@ mod tests {
     #[tokio::test]
     async fn a_slow_client_gets_all_bytes_in_order() {
         let (stream, mut client) = duplex(1000);
-        let mut stream = Layered::new(stream, JoinedWrites::default());
+        let mut stream = Layered::new(stream, WriteCoalescer::default());
         let (mut sent, mut read) = (Vec::<u8>::new(), Vec::new());
         let write = async {
             for number in 0..=255u8 {

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::yield_now;
 
-use super::Layer;
+use super::IoLayer;
 
 /// The maximum number of bytes that a connection writes at once. Copying them to the kernel takes about 0.1 ms.
 const TURN: usize = 256 << 10;
@@ -15,12 +15,12 @@ const TURN: usize = 256 << 10;
 /// Lets the other connections of the thread run while this one writes a large response. The kernel accepts several
 /// megabytes at once, and all others wait while it copies them.
 #[derive(Debug, Default)]
-pub(crate) struct WriteTurns {
+pub(crate) struct YieldingWriter {
     /// The number of bytes since the last pause.
     written: usize,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> Layer<S> for WriteTurns {
+impl<S: AsyncRead + AsyncWrite + Unpin> IoLayer<S> for YieldingWriter {
     fn poll_write(
         &mut self,
         stream: &mut S,
@@ -67,7 +67,7 @@ mod tests {
     #[tokio::test]
     async fn a_large_body_after_a_small_head_is_written_in_turns() {
         let (stream, _client) = duplex(4 * TURN);
-        let mut stream = Layered::new(stream, WriteTurns::default());
+        let mut stream = Layered::new(stream, YieldingWriter::default());
         let body = vec![0; 2 * TURN];
         let written = stream.write_vectored(&[IoSlice::new(b"head"), IoSlice::new(&body)]).await;
         assert_eq!(written.unwrap(), TURN);
@@ -77,7 +77,7 @@ mod tests {
     async fn another_task_runs_while_a_connection_writes_much() {
         const TURNS: usize = 8;
         let (stream, mut client) = duplex(2 * TURNS * TURN);
-        let mut stream = Layered::new(stream, WriteTurns::default());
+        let mut stream = Layered::new(stream, YieldingWriter::default());
         let other = tokio::spawn(async {
             for _ in 0..TURNS / 2 {
                 yield_now().await;

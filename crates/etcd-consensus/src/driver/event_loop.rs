@@ -13,7 +13,7 @@ use std::time::Instant;
 use super::sync::{AtomicBool, Mutex, MutexGuard, Thread, current, fence, park_timeout};
 
 /// The owner of the core.
-pub(crate) trait Turn: Send {
+pub(crate) trait Handler: Send {
     /// Returns whether much work is waiting, which would delay another thread for long.
     fn is_long(&self) -> bool;
 
@@ -27,44 +27,44 @@ pub(crate) trait Turn: Send {
 
 /// The turns of one member.
 #[derive(Default)]
-pub(crate) struct Turns {
+pub(crate) struct EventLoop {
     /// `None` before the start and after the end.
     owner: Mutex<Option<Owner>>,
     /// Set before a thread tries to run a turn. If it cannot, the thread that runs one sees this at its end.
     /// It is changed with `swap`, so that the thread that clears it also sees the inputs of all threads that have set it.
-    has_news: AtomicBool,
+    has_input: AtomicBool,
     thread: OnceLock<Thread>,
 }
 
 struct Owner {
-    raft: Box<dyn Turn>,
+    raft: Box<dyn Handler>,
     /// The time at which the `raft` thread wakes up by itself.
     wakes_at: Instant,
 }
 
-impl fmt::Debug for Turns {
+impl fmt::Debug for EventLoop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Turns").finish_non_exhaustive()
+        f.debug_struct("EventLoop").finish_non_exhaustive()
     }
 }
 
 /// The payload of a panic in a turn. The owner of the core is already dropped.
 pub(crate) type Panic = Box<dyn Any + Send>;
 
-impl Turns {
+impl EventLoop {
     /// Runs turns until `is_stopping` returns `true`. Only the `raft` thread calls this.
-    pub(crate) fn run(&self, raft: Box<dyn Turn>, is_stopping: impl Fn() -> bool) -> Result<(), Panic> {
+    pub(crate) fn run(&self, raft: Box<dyn Handler>, is_stopping: impl Fn() -> bool) -> Result<(), Panic> {
         let _ = self.thread.set(current());
         *self.lock() = Some(Owner { raft, wakes_at: Instant::now() });
         while !is_stopping() {
             let mut owner = self.lock();
-            self.has_news.swap(false, Ordering::SeqCst);
+            self.has_input.swap(false, Ordering::SeqCst);
             let next = turn(&mut owner)?;
             if let (Some(owner), Some(next)) = (owner.as_mut(), next) {
                 owner.wakes_at = next;
             }
             drop(owner);
-            if let Some(next) = next.filter(|_| !self.has_missed_news()) {
+            if let Some(next) = next.filter(|_| !self.has_missed_input()) {
                 park_timeout(next.saturating_duration_since(Instant::now()));
             }
         }
@@ -77,7 +77,7 @@ impl Turns {
 
     /// Handles inputs that the caller has queued or stored: runs a turn on this thread, or leaves it to another one.
     pub(crate) fn notify(&self) -> Result<(), Panic> {
-        self.has_news.swap(true, Ordering::SeqCst);
+        self.has_input.swap(true, Ordering::SeqCst);
         fence(Ordering::SeqCst);
         let mut guard = match self.owner.try_lock() {
             Ok(guard) => guard,
@@ -87,7 +87,7 @@ impl Turns {
         let Some(owner) = guard.as_ref() else { return Ok(()) };
         let needs_thread = owner.raft.is_long() || {
             let planned = owner.wakes_at;
-            self.has_news.swap(false, Ordering::SeqCst);
+            self.has_input.swap(false, Ordering::SeqCst);
             let next = turn(&mut guard)?.unwrap_or_else(Instant::now);
             if let Some(owner) = guard.as_mut() {
                 owner.wakes_at = next.min(planned);
@@ -95,7 +95,7 @@ impl Turns {
             next < planned
         };
         drop(guard);
-        if needs_thread || self.has_missed_news() {
+        if needs_thread || self.has_missed_input() {
             self.wake();
         }
         Ok(())
@@ -109,9 +109,9 @@ impl Turns {
     }
 
     /// Returns whether another thread had an input while this one was running a turn.
-    fn has_missed_news(&self) -> bool {
+    fn has_missed_input(&self) -> bool {
         fence(Ordering::SeqCst);
-        self.has_news.load(Ordering::SeqCst)
+        self.has_input.load(Ordering::SeqCst)
     }
 
     fn lock(&self) -> MutexGuard<'_, Option<Owner>> {

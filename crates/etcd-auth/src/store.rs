@@ -23,21 +23,21 @@ pub const ROOT: &str = "root";
 /// # Source
 /// etcd `server/auth/store.go`.
 #[derive(Debug, Clone)]
-pub struct Accounts {
+pub struct AuthStore {
     enabled: bool,
     revision: u64,
     users: BTreeMap<Arc<str>, Arc<Account>>,
     roles: BTreeMap<Arc<str>, Arc<Role>>,
 }
 
-impl Default for Accounts {
+impl Default for AuthStore {
     /// No users and roles, disabled, at revision 1.
     fn default() -> Self {
         Self { enabled: false, revision: 1, users: BTreeMap::new(), roles: BTreeMap::new() }
     }
 }
 
-impl Accounts {
+impl AuthStore {
     /// Restores accounts from storage. A store without any change has revision 0, which counts as 1.
     pub fn restore(
         enabled: bool,

@@ -7,20 +7,22 @@ use std::thread::available_parallelism;
 use parking_lot::{Condvar, Mutex};
 
 /// Half of the cores are for long work, so that the others are free for short requests.
-static CORES: LazyLock<Turns> =
-    LazyLock::new(|| Turns::new(available_parallelism().map_or(1, NonZero::get).div_ceil(2) as u64));
+static CORES: LazyLock<TicketSemaphore> =
+    LazyLock::new(
+        || TicketSemaphore::new(available_parallelism().map_or(1, NonZero::get).div_ceil(2) as u64),
+    );
 
 /// Runs work that keeps a core busy for more than a few milliseconds, such as copying a large response. Waits until fewer
 /// than half of the cores are busy with such work. It starts in the order of the calls.
 ///
 /// `work` must not wait for clients or other members, and must not call this function.
-pub fn long_work<T>(work: impl FnOnce() -> T) -> T {
+pub fn run_cpu_bound<T>(work: impl FnOnce() -> T) -> T {
     let _turn = CORES.take();
     work()
 }
 
 /// Gives turns in the order of the requests, a limited number at the same time.
-struct Turns {
+struct TicketSemaphore {
     state: Mutex<State>,
     changed: Condvar,
 }
@@ -32,23 +34,23 @@ struct State {
     allowed: u64,
 }
 
-impl Turns {
+impl TicketSemaphore {
     fn new(at_once: u64) -> Self {
         Self { state: Mutex::new(State { next: 0, allowed: at_once }), changed: Condvar::new() }
     }
 
-    fn take(&self) -> Turn<'_> {
+    fn take(&self) -> Permit<'_> {
         let mut state = self.state.lock();
         let number = state.next;
         state.next += 1;
         self.changed.wait_while(&mut state, |state| state.allowed <= number);
-        Turn(self)
+        Permit(self)
     }
 }
 
-struct Turn<'a>(&'a Turns);
+struct Permit<'a>(&'a TicketSemaphore);
 
-impl Drop for Turn<'_> {
+impl Drop for Permit<'_> {
     fn drop(&mut self) {
         self.0.state.lock().allowed += 1;
         self.0.changed.notify_all();
@@ -64,7 +66,7 @@ mod tests {
 
     #[test]
     fn work_starts_in_order_and_only_when_other_work_has_ended() {
-        let turns = Turns::new(2);
+        let turns = TicketSemaphore::new(2);
         let (send, started) = mpsc::channel();
         let (first, second) = (turns.take(), turns.take());
         thread::scope(|scope| {

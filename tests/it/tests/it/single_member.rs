@@ -10,13 +10,13 @@ use etcd_testkit::{MemberSpec, Probe, ReservedPort, Security, reserve_ports, wai
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Name, ports and directory of a cluster with one member. Its ports stay reserved until this is dropped.
-pub(crate) struct Lone {
+pub(crate) struct SingleMember {
     pub(crate) scratch: Scratch,
     pub(crate) spec: MemberSpec,
     _ports: Vec<ReservedPort>,
 }
 
-impl Lone {
+impl SingleMember {
     pub(crate) fn new() -> Self {
         let scratch = Scratch::new();
         let ports = reserve_ports(2).unwrap();

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 /// Waits between two attempts.
-pub trait Pauses: fmt::Debug + Send + Sync {
+pub trait Sleeper: fmt::Debug + Send + Sync {
     /// Returns a future that completes after `length`.
     fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>>;
 }
@@ -14,7 +14,7 @@ pub trait Pauses: fmt::Debug + Send + Sync {
 #[derive(Debug, Clone, Copy)]
 pub struct RealPauses;
 
-impl Pauses for RealPauses {
+impl Sleeper for RealPauses {
     fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(tokio::time::sleep(length))
     }

@@ -10,8 +10,8 @@ use etcd_replica::PEER_VERSION;
 use etcd_tls::Tls;
 use etcd_transport::PeerClient;
 
-use crate::origin::OriginSettings;
-use crate::origin::discovery::mechanism;
+use crate::bootstrap::BootstrapSettings;
+use crate::bootstrap::discovery::mechanism;
 use crate::start_error::StartError;
 
 /// The timeout of a request. `etcd-bootstrap` has shorter timeouts and cancels the request earlier.
@@ -22,7 +22,7 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns the mistakes in the description of the cluster that can be found without requests to members or discovery
 /// services.
-pub(crate) async fn check_initial_cluster(settings: &OriginSettings) -> Vec<StartError> {
+pub(crate) async fn check_initial_cluster(settings: &BootstrapSettings) -> Vec<StartError> {
     match options(settings).await {
         Ok(mut options) => {
             options.resolve_limit = LOOKUP_TIMEOUT;
@@ -38,7 +38,7 @@ pub(crate) async fn check_initial_cluster(settings: &OriginSettings) -> Vec<Star
 /// # Errors
 /// If the initial cluster cannot be resolved.
 pub(crate) async fn resolve_initial_cluster(
-    settings: &OriginSettings,
+    settings: &BootstrapSettings,
     tls: Option<Arc<Tls>>,
 ) -> Result<InitialCluster, StartError> {
     let options = options(settings).await?;
@@ -46,7 +46,7 @@ pub(crate) async fn resolve_initial_cluster(
     Ok(etcd_bootstrap::resolve(&options, &probe, &SystemResolver).await?)
 }
 
-async fn options(settings: &OriginSettings) -> Result<Options, StartError> {
+async fn options(settings: &BootstrapSettings) -> Result<Options, StartError> {
     let mut options = Options::new(&settings.name, &settings.initial_cluster, settings.peer_urls.clone());
     options.token.clone_from(&settings.token);
     options.mode = match settings.state {

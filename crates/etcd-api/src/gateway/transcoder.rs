@@ -5,7 +5,7 @@
 
 use axum::body::Body as HttpBody;
 use bytes::{Buf as _, Bytes, BytesMut};
-use etcd_http::long_work;
+use etcd_http::run_cpu_bound;
 use etcd_proto::prost::encoding::{decode_key, decode_varint};
 use etcd_proto::schema::Message;
 use futures_util::stream;
@@ -23,7 +23,7 @@ use crate::grpc::Body;
 const SMALL: usize = 256 << 10;
 
 /// A response that is being read.
-pub(super) struct Arriving {
+pub(super) struct ResponseTranscoder {
     schema: &'static Message,
     body: Body,
     /// Received bytes that are not converted yet.
@@ -33,7 +33,7 @@ pub(super) struct Arriving {
     has_ended: bool,
 }
 
-impl Arriving {
+impl ResponseTranscoder {
     pub(super) fn new(schema: &'static Message, response: Response<Body>) -> Self {
         let (parts, body) = response.into_parts();
         Self { schema, body, gathered: BytesMut::new(), headers: parts.headers, has_ended: false }
@@ -134,7 +134,7 @@ async fn append(mut fields: Fields<'static>, wire: Bytes) -> Result<(Vec<u8>, Fi
         fields.append(wire, &mut json).map(|()| (json, fields))
     };
     let converted = if is_large {
-        tokio::task::spawn_blocking(|| long_work(convert)).await.map_err(|_| malformed())?
+        tokio::task::spawn_blocking(|| run_cpu_bound(convert)).await.map_err(|_| malformed())?
     } else {
         convert()
     };
@@ -170,7 +170,7 @@ mod tests {
             bytes.chunks(size).map(|piece| Frame::data(Bytes::copy_from_slice(piece))).collect();
         let frames = pieces.into_iter().chain([Frame::trailers(trailers)]).map(Ok::<_, axum::Error>);
         let body = Body::http(HttpBody::new(StreamBody::new(stream::iter(frames))));
-        let answer = Arriving::new(method.response, Response::new(body)).into_json().await?;
+        let answer = ResponseTranscoder::new(method.response, Response::new(body)).into_json().await?;
         let collected = answer.collect().await.map_err(cut_off)?;
         Ok(collected.to_bytes())
     }
