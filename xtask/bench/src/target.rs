@@ -98,14 +98,6 @@ impl Target {
         })
     }
 
-    /// Requests `/health` of all members, as monitoring does.
-    pub(crate) fn check_health(&self) -> anyhow::Result<()> {
-        for probe in &self.probes {
-            anyhow::ensure!(probe.health()?, "a member of {} is not healthy", self.label);
-        }
-        Ok(())
-    }
-
     /// Returns the addresses for `count` connections.
     pub(crate) fn spread(&self, count: u64, spread: Spread) -> anyhow::Result<Vec<String>> {
         let count = usize::try_from(count)?;

@@ -11,7 +11,7 @@ fn etcdctl(endpoint: &str, arguments: &[&str]) -> Option<(bool, String)> {
         .env("ETCDCTL_API", "3")
         .args(["--endpoints", endpoint, "--command-timeout", "20s"])
         .args(arguments);
-    let output = command.output().unwrap();
+    let output = command.output().expect("etcdctl runs");
     let text = [output.stdout, output.stderr].concat();
     Some((output.status.success(), String::from_utf8_lossy(&text).into_owned()))
 }

@@ -73,28 +73,28 @@ fn write(urls: &[String]) {
 fn the_quorum_is_lost(alert: Alert) -> Fired {
     let mut cluster = start(cluster(3).argument("--election-timeout=1000"));
     cluster.kill(0).unwrap();
-    let quiet = alert.is_quiet(specs(&cluster), || {});
+    let quiet = alert.wait_until_quiet(specs(&cluster), || {});
     cluster.kill(1).unwrap();
     quiet.fires(None, || {})
 }
 
 fn a_member_is_cut_off(alert: Alert) -> Fired {
     let mut cluster = start(cluster(3).with_network().argument("--election-timeout=1000"));
-    let quiet = alert.is_quiet(specs(&cluster), || {});
+    let quiet = alert.wait_until_quiet(specs(&cluster), || {});
     cluster.isolate(1).unwrap();
     quiet.fires(Some(1), || {})
 }
 
 fn a_member_is_killed(alert: Alert) -> Fired {
     let mut cluster = start(cluster(1));
-    let quiet = alert.is_quiet(specs(&cluster), || {});
+    let quiet = alert.wait_until_quiet(specs(&cluster), || {});
     cluster.kill(0).unwrap();
     quiet.fires(Some(0), || {})
 }
 
 fn the_leader_changes(alert: Alert) -> Fired {
     let mut cluster = start(cluster(3).argument("--election-timeout=1000"));
-    let quiet = alert.is_quiet(specs(&cluster), || {});
+    let quiet = alert.wait_until_quiet(specs(&cluster), || {});
     let leader = cluster.wait_for_leader().unwrap();
     cluster.kill(leader).unwrap();
     quiet.fires(None, || {})
@@ -103,7 +103,7 @@ fn the_leader_changes(alert: Alert) -> Fired {
 fn the_database_is_full(alert: Alert) -> Fired {
     let cluster = start(cluster(1).argument(format!("--quota-backend-bytes={QUOTA}")));
     let urls = cluster.client_urls();
-    let quiet = alert.is_quiet(specs(&cluster), || write(&urls));
+    let quiet = alert.wait_until_quiet(specs(&cluster), || write(&urls));
     runtime().block_on(async {
         let mut client = connect(&urls[0]).await;
         while client.put("large", vec![7; 256 << 10], None).await.is_ok() {}
@@ -115,7 +115,7 @@ fn the_database_is_full(alert: Alert) -> Fired {
 fn the_database_is_nearly_full(alert: Alert) -> Fired {
     let cluster = start(cluster(1).argument(format!("--quota-backend-bytes={QUOTA}")));
     let urls = cluster.client_urls();
-    let quiet = alert.is_quiet(specs(&cluster), || write(&urls));
+    let quiet = alert.wait_until_quiet(specs(&cluster), || write(&urls));
     runtime().block_on(async {
         let mut client = connect(&urls[0]).await;
         while client.status().await.unwrap().db_size() < QUOTA * 85 / 100 {
@@ -128,14 +128,14 @@ fn the_database_is_nearly_full(alert: Alert) -> Fired {
 fn the_disk_is_slow(alert: Alert) -> Fired {
     let cluster = start(cluster(1));
     let urls = cluster.client_urls();
-    let quiet = alert.is_quiet(specs(&cluster), || write(&urls));
+    let quiet = alert.wait_until_quiet(specs(&cluster), || write(&urls));
     cluster.member(0).failpoints().set("walBeforeSync", r#"sleep("150ms")"#).unwrap();
     quiet.fires(Some(0), || write(&urls))
 }
 
 fn the_network_is_slow(alert: Alert) -> Fired {
     let cluster = start(cluster(2).with_network().argument("--election-timeout=1000"));
-    let quiet = alert.is_quiet(specs(&cluster), || {});
+    let quiet = alert.wait_until_quiet(specs(&cluster), || {});
     cluster.set_latency(Duration::from_millis(120));
     quiet.fires(Some(0), || {})
 }
@@ -143,7 +143,7 @@ fn the_network_is_slow(alert: Alert) -> Fired {
 fn writes_time_out(alert: Alert) -> Fired {
     let mut cluster = start(cluster(2));
     let urls = urls_without(&cluster, 1);
-    let quiet = alert.is_quiet(specs(&cluster), || write(&urls));
+    let quiet = alert.wait_until_quiet(specs(&cluster), || write(&urls));
     cluster.kill(1).unwrap();
     quiet.fires(Some(0), || give_up_puts(&urls[0], 10))
 }
@@ -152,7 +152,7 @@ fn a_member_lags(alert: Alert) -> Fired {
     let mut cluster = start(cluster(3).with_network());
     let follower = (cluster.wait_for_leader().unwrap() + 1) % 3;
     let urls = urls_without(&cluster, follower);
-    let quiet = alert.is_quiet(specs(&cluster), || write(&urls));
+    let quiet = alert.wait_until_quiet(specs(&cluster), || write(&urls));
     cluster.isolate(follower).unwrap();
     quiet.fires(Some(follower), || put_many(&runtime(), &urls, "key", 1300, 1))
 }
@@ -165,7 +165,7 @@ fn clients_leave_connections_open(alert: Alert) -> Fired {
     let arguments = limited.into_iter().chain(lone.arguments());
     let mut member = Server::start_program(Path::new("/bin/sh"), &lone.scratch, arguments, &[]);
     lone.wait_for_health(&mut member);
-    let quiet = alert.is_quiet(vec![lone.spec.clone()], || {});
+    let quiet = alert.wait_until_quiet(vec![lone.spec.clone()], || {});
     let open = |_| {
         let mut connection = TcpStream::connect(("127.0.0.1", lone.spec.client_port)).unwrap();
         connection.write_all(b"GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
@@ -178,7 +178,7 @@ fn clients_leave_connections_open(alert: Alert) -> Fired {
 fn a_certificate_ends_soon(alert: Alert) -> Fired {
     let (lone, material) = secure_member();
     let _member = lone.start();
-    let quiet = alert.is_quiet(vec![lone.spec.clone()], || {});
+    let quiet = alert.wait_until_quiet(vec![lone.spec.clone()], || {});
     let hosts = ["127.0.0.1".to_owned()];
     material.client("infra0-client", &Leaf { hosts: &hosts, to_days: 10, ..Leaf::default() });
     quiet.fires(Some(0), || {})
@@ -190,7 +190,7 @@ fn only_members_get_snapshots(alert: Alert) -> Fired {
     cluster.stop(2).unwrap();
     cluster.wait_for_leader().unwrap();
     let (urls, scratch) = (urls_without(&cluster, 2), Scratch::new());
-    let quiet = alert.is_quiet(specs(&cluster), || {
+    let quiet = alert.wait_until_quiet(specs(&cluster), || {
         let file = scratch.join("backup").display().to_string();
         let _said = Ctl::ours(&urls[..1]).ok(&["snapshot", "save", &file]);
         wait_for_end_of_backup(&cluster);

@@ -57,7 +57,7 @@ impl Alert {
     }
 
     /// Waits for a run of `work` during which the alert does not fire.
-    pub(super) fn is_quiet(self, members: Vec<MemberSpec>, mut work: impl FnMut()) -> Quiet {
+    pub(super) fn wait_until_quiet(self, members: Vec<MemberSpec>, mut work: impl FnMut()) -> Quiet {
         let last = wait_until("the alert to be quiet", DEADLINE, || {
             let before = self.scrape(&members);
             work();
