@@ -1,12 +1,12 @@
 //! The owner of new files.
 //!
 //! Operators often run `etcdutl` as root, while the server has a user of its own. That user must be able to
-//! read the new files.
+//! read the new files. It may be their owner, or have their group, as with Kubernetes' `fsGroup`.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{File, Metadata, OpenOptions, Permissions};
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, fchown, lchown};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
 use std::path::Path;
 
 use rustix::fs::{AtFlags, Dir, FileType, Gid, Mode, OFlags, Uid, chownat, openat, statat};
@@ -14,11 +14,15 @@ use rustix::process::geteuid;
 
 use crate::files::{At as _, FileError};
 
-/// The user and the group of a file.
+/// The bits of a mode that let the group read and write.
+const GROUP_ACCESS: u32 = 0o060;
+
+/// The user and the group of a file, and whether that group may read and write it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Owner {
     user: u32,
     group: u32,
+    group_access: u32,
 }
 
 impl Owner {
@@ -27,11 +31,11 @@ impl Owner {
     /// # Errors
     /// If it does not exist.
     pub fn of(path: &Path) -> Result<Self, FileError> {
-        let metadata = path.metadata().at("read", path)?;
-        Ok(Self { user: metadata.uid(), group: metadata.gid() })
+        Ok(Self::new(&path.metadata().at("read", path)?))
     }
 
-    /// Makes this user the owner of a new file. Only root can do this, so other users keep their files.
+    /// Gives a new file this owner, and gives the group its access. Only root can do this, so other users keep their
+    /// files. A symbolic link is not followed.
     ///
     /// # Errors
     /// If the owner cannot be changed.
@@ -39,7 +43,9 @@ impl Owner {
         if !geteuid().is_root() {
             return Ok(());
         }
-        lchown(path, Some(self.user), Some(self.group)).at("change the owner of", path)
+        let opened =
+            OpenOptions::new().read(true).custom_flags(OFlags::NOFOLLOW.bits().cast_signed()).open(path);
+        opened.and_then(|file| self.apply(&file)).at("change the owner of", path)
     }
 
     /// Gives a copy the owner of its original. Both are open, so neither can be replaced by a link meanwhile.
@@ -47,11 +53,19 @@ impl Owner {
         if !geteuid().is_root() {
             return Ok(());
         }
-        let metadata = original.metadata()?;
-        fchown(copy, Some(metadata.uid()), Some(metadata.gid()))
+        Self::new(&original.metadata()?).apply(copy)
     }
 
-    /// Does the same as [`Owner::apply_to_file`] for a directory and its content.
+    fn new(metadata: &Metadata) -> Self {
+        Self { user: metadata.uid(), group: metadata.gid(), group_access: metadata.mode() & GROUP_ACCESS }
+    }
+
+    fn apply(self, file: &File) -> io::Result<()> {
+        fchown(file, Some(self.user), Some(self.group))?;
+        file.set_permissions(Permissions::from_mode(file.metadata()?.mode() | self.group_access))
+    }
+
+    /// Gives a directory and its content this user and group. Their modes stay.
     ///
     /// This user can usually write to the parent directory. If a part of the path is replaced by a link, the
     /// link is not followed, because it could point to files of root.

@@ -203,6 +203,20 @@ fn a_conversion_can_end_after_each_step() {
 }
 
 #[test]
+fn the_group_keeps_its_access_if_root_converts() {
+    use std::os::unix::fs::PermissionsExt as _;
+    for mode in [0o600, 0o660] {
+        let stopped = Stopped::new();
+        let database = &stopped.location.database;
+        fs::set_permissions(database, fs::Permissions::from_mode(mode)).unwrap();
+        stopped.convert(Kind::Rust);
+        // Another user is the owner of its new files.
+        let expected = if rustix::process::geteuid().is_root() { mode } else { 0o600 };
+        assert_eq!(database.metadata().unwrap().permissions().mode() & 0o777, expected);
+    }
+}
+
+#[test]
 fn there_is_nothing_to_convert_without_a_database() {
     let root = tempfile::tempdir().unwrap();
     for path in [root.path(), &root.path().join("missing")] {
