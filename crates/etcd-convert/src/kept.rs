@@ -25,7 +25,7 @@ Never start a server with it once the member has run with the converted data.
 The member would forget its votes and the writes that it has acknowledged, which can damage its cluster.
 The way back is `etcdutl convert --to=go` or `--to=rust`, with the current data directory.
 
-The directory of this file makes both servers refuse the old data.
+The directory of this file makes both servers refuse the old log.
 Only remove it if the member has never run since the conversion.
 ";
 

@@ -275,7 +275,7 @@ fn a_new_cluster_is_not_too_old() {
 
 #[test]
 fn v2_keys_count_until_they_are_certainly_deleted() {
-    // Method, path, and `r` for a recursive request, `c` for one with a condition, `u` for an uncommitted one.
+    // Method, path, and `r` for a recursive request, `d` for one with `dir`, `c` for one with a condition, `u` for an uncommitted one.
     for (requests, key) in [
         (&["PUT /0/version"][..], None),
         (&["PUT /1/a"], Some("/a")),
@@ -287,6 +287,10 @@ fn v2_keys_count_until_they_are_certainly_deleted() {
         (&["PUT /1/a/b", "DELETE /1/a"], Some("/a")),
         (&["PUT /1/a/b", "DELETE /1/a/b r"], Some("/a")),
         (&["PUT /1/a/b", "DELETE /1/a r"], None),
+        (&["PUT /1/a/b", "DELETE /1/a d"], Some("/a")),
+        (&["PUT /1/a/b", "DELETE /1/a/b", "DELETE /1/a d"], None),
+        (&["PUT /1/a/b", "PUT /1/a-c", "DELETE /1/a r"], Some("/a-c")),
+        (&["POST /1/a", "DELETE /1/a d"], Some("/a")),
     ] {
         let stopped = Stopped::new();
         for request in requests {
@@ -295,6 +299,7 @@ fn v2_keys_count_until_they_are_certainly_deleted() {
                 method: words[0].to_owned(),
                 path: words[1].to_owned(),
                 recursive: words.contains(&"r"),
+                dir: words.contains(&"d"),
                 prev_index: words.contains(&"c").into(),
                 ..Default::default()
             };

@@ -12,7 +12,7 @@ use crate::Location;
 use crate::files::{self, At as _, FileError};
 use crate::state::State;
 
-/// The names in the root directory of the clients, and whether each can be a directory.
+/// The paths of the clients' keys and directories without the first `/`, and whether each can be a directory.
 type Names = BTreeMap<String, bool>;
 
 /// Returns a key or directory of a member of Go's etcd. They are in its `.snap` file and in the entries after it.
@@ -39,28 +39,52 @@ fn in_snapshot(location: &Location, state: &State) -> Result<Names, FileError> {
         Ok(if tree.is_empty() { Value::Null } else { serde_json::from_slice(&tree)? })
     };
     let tree = read().at("read", &path)?;
-    let nodes = tree.pointer("/Root/Children/1/Children").and_then(Value::as_object).into_iter().flatten();
-    Ok(nodes.map(|(name, node)| (name.clone(), !node["Children"].is_null())).collect())
+    let mut names = Names::new();
+    if let Some(root) = tree.pointer("/Root/Children/1") {
+        add_children(&mut names, "", root);
+    }
+    Ok(names)
 }
 
-/// Adds the name that a request may create, or removes one that it certainly deletes.
+/// Adds all nodes below `directory`. `prefix` is its path with a final `/`, or empty.
+fn add_children(names: &mut Names, prefix: &str, directory: &Value) {
+    for (name, node) in directory["Children"].as_object().into_iter().flatten() {
+        names.insert(format!("{prefix}{name}"), !node["Children"].is_null());
+        add_children(names, &format!("{prefix}{name}/"), node);
+    }
+}
+
+/// Adds the names that a request may create, or removes those that it certainly deletes.
 fn apply(names: &mut Names, request: &etcdserverpb::Request, is_committed: bool) {
     // The records of members have another path.
     let Some(path) = request.path.strip_prefix("/1").filter(|path| path.is_empty() || path.starts_with('/'))
     else {
         return;
     };
-    let path = path.trim_start_matches('/');
-    let (name, is_nested) = path.split_once('/').map_or((path, false), |(name, _)| (name, true));
-    let is_certain = is_committed && !is_nested && request.prev_value.is_empty() && request.prev_index == 0;
+    let path = path.trim_matches('/');
+    let is_certain = is_committed && request.prev_value.is_empty() && request.prev_index == 0;
     match request.method.as_str() {
-        "PUT" | "POST" => {
-            *names.entry(name.to_owned()).or_default() |=
-                is_nested || request.dir || request.method == "POST";
-        }
-        "DELETE" if is_certain && (request.recursive || names.get(name) == Some(&false)) => {
-            _ = names.remove(name)
-        }
+        "PUT" => add(names, path, request.dir),
+        // The server chooses the name, so only a recursive delete certainly removes this key.
+        "POST" => add(names, &format!("{path}/"), request.dir),
+        "DELETE" if is_certain => delete(names, path, request),
         _ => {}
+    }
+}
+
+fn add(names: &mut Names, path: &str, is_directory: bool) {
+    *names.entry(path.to_owned()).or_default() |= is_directory;
+    for (end, _) in path.match_indices('/') {
+        names.insert(path[..end].to_owned(), true);
+    }
+}
+
+fn delete(names: &mut Names, path: &str, request: &etcdserverpb::Request) {
+    // `0` is the character after `/`.
+    let below = format!("{path}/")..format!("{path}0");
+    let is_empty = names.range(below.clone()).next().is_none();
+    if request.recursive || (is_empty && (request.dir || names.get(path) == Some(&false))) {
+        names.remove(path);
+        names.extract_if(below, |_, _| true).for_each(drop);
     }
 }
