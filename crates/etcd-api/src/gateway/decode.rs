@@ -27,12 +27,15 @@ const MAX_DEPTH: usize = 64;
 /// If the value does not match the message. The text is for the client.
 pub(super) fn message(schema: &Message, json: &[u8], out: &mut Vec<u8>) -> Result<(), Mistake> {
     let whole = json.trim_ascii();
-    Decoder { whole }.message(schema, whole, 0, out)
+    let has_password = schema.fields.iter().any(|field| field.name == "password");
+    Decoder { whole, has_password }.message(schema, whole, 0, out)
 }
 
 struct Decoder<'a> {
     /// The request. All values are parts of it, so errors can contain their position.
     whole: &'a [u8],
+    /// Whether errors must not repeat values. Clients write error texts to their logs.
+    has_password: bool,
 }
 
 impl Decoder<'_> {
@@ -75,7 +78,8 @@ impl Decoder<'_> {
     fn value(&self, field: &Field, json: &[u8], depth: usize, out: &mut Vec<u8>) -> Result<(), Mistake> {
         let invalid = || {
             let (kind, name) = (kind_name(field.kind), field.json_name);
-            self.mistake("", json, &format!("invalid value for {kind} field {name}: {}", token(json)))
+            let shown = if name == "name" { token(json) } else { self.shown(json) };
+            self.mistake("", json, &format!("invalid value for {kind} field {name}: {shown}"))
         };
         match (field.kind, value_type(json)) {
             (Kind::Message(schema), _) => {
@@ -114,7 +118,11 @@ impl Decoder<'_> {
         if value_type(json) == expected {
             return Ok(());
         }
-        Err(self.mistake("syntax error ", json, &format!("unexpected token {}", token(json))))
+        Err(self.mistake("syntax error ", json, &format!("unexpected token {}", self.shown(json))))
+    }
+
+    fn shown<'a>(&self, json: &'a [u8]) -> Cow<'a, str> {
+        if self.has_password { "***".into() } else { token(json) }
     }
 
     /// Returns an error with the line and the column of `part`.
