@@ -116,12 +116,19 @@ fn the_database_is_nearly_full(alert: Alert) -> Fired {
     let cluster = start(cluster(1).argument(format!("--quota-backend-bytes={QUOTA}")));
     let urls = cluster.client_urls();
     let quiet = alert.wait_until_quiet(specs(&cluster), || write(&urls));
-    runtime().block_on(async {
-        let mut client = connect(&urls[0]).await;
-        while client.status().await.unwrap().db_size() < QUOTA * 85 / 100 {
-            client.put("large", vec![7; 30 << 10], None).await.unwrap();
-        }
-    });
+    let runtime = runtime();
+    let mut client = runtime.block_on(connect(&urls[0]));
+    let mut size = 0;
+    while size < QUOTA * 85 / 100 {
+        const STEP: i64 = QUOTA / 20;
+        runtime.block_on(client.put("large", vec![7; STEP as usize], None)).unwrap();
+        // The size changes with the next commit. More writes before that could exceed the quota.
+        let grown = wait_until("the database to grow", DEADLINE, || {
+            let now = runtime.block_on(client.status()).unwrap().db_size();
+            if now > size + STEP / 2 { Ok(now) } else { Err(now.to_string()) }
+        });
+        size = grown.unwrap();
+    }
     quiet.fires(Some(0), || write(&urls))
 }
 
