@@ -74,7 +74,8 @@ pub async fn check(certificate: &[u8], remote: IpAddr, lookup: &impl Lookup) -> 
 
 /// Checks that one of `names` belongs to `remote`. The error is that of the last lookup that failed.
 async fn find(names: &[String], remote: IpAddr, lookup: &impl Lookup) -> Result<(), Option<String>> {
-    let hosts = names.iter().filter(|name| !name.starts_with("*.")).map(Some);
+    // For a resolver, an empty name can mean this host.
+    let hosts = names.iter().filter(|name| !name.is_empty() && !name.starts_with("*.")).map(Some);
     let lookups: Vec<_> = [None]
         .into_iter()
         .chain(hosts)

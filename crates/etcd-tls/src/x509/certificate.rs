@@ -2,10 +2,10 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use x509_parser::asn1_rs::{Any, Class, FromDer as _, Tag};
+use x509_parser::asn1_rs::{FromDer as _, Tag};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::oid_registry::OID_X509_COMMON_NAME;
-use x509_parser::x509::{X509Name, X509Version};
+use x509_parser::x509::X509Version;
 
 use super::der;
 use super::error::{Malformed, VerifyError};
@@ -66,7 +66,7 @@ impl Certificate {
                 return Err(Malformed(reason));
             }
         }
-        last_common_name(&fields.issuer)?;
+        last_common_name(fields.issuer.as_raw())?;
         let has_version_3 = fields.version == X509Version::V3;
         Ok(Self {
             signed: fields.as_ref().to_vec(),
@@ -76,7 +76,7 @@ impl Certificate {
             serial: strip_leading_zeros(fields.raw_serial()).to_vec(),
             issuer: fields.issuer.as_raw().to_vec(),
             subject: fields.subject.as_raw().to_vec(),
-            common_name: last_common_name(&fields.subject)?,
+            common_name: last_common_name(fields.subject.as_raw())?,
             validity: (fields.validity.not_before.timestamp(), fields.validity.not_after.timestamp()),
             key: PublicKey::parse(&fields.subject_pki)?,
             extensions: Extensions::parse(if has_version_3 { fields.extensions() } else { &[] })?,
@@ -124,28 +124,34 @@ fn time(unix: i64) -> SystemTime {
     UNIX_EPOCH + Duration::from_secs(u64::try_from(unix).unwrap_or(0))
 }
 
-/// Checks that all attributes of a name are valid texts, and returns its last common name.
-fn last_common_name(name: &X509Name<'_>) -> Result<Option<String>, Malformed> {
+/// Checks that all attributes of a name (DER) are valid texts, and returns its last common name. The name becomes a
+/// user, so all of it is read here: `x509-parser` ends at the first part that it cannot decode.
+fn last_common_name(name: &[u8]) -> Result<Option<String>, Malformed> {
+    const INVALID: Malformed = Malformed("invalid RDNSequence");
+    let inside =
+        |expected: u8, (tag, content)| der::elements(content).filter(|_| tag == expected).ok_or(INVALID);
     let mut last = None;
-    for attribute in name.iter_attributes() {
-        let text =
-            text(attribute.attr_value()).ok_or(Malformed("invalid RDNSequence: invalid attribute value"))?;
-        if *attribute.attr_type() == OID_X509_COMMON_NAME {
-            last = Some(text);
+    for part in der::sequence(name).ok_or(INVALID)? {
+        for attribute in inside(der::SET, part)? {
+            let [(der::OID, kind), value, ..] = inside(der::SEQUENCE, attribute)?[..] else {
+                return Err(INVALID);
+            };
+            let text = text(value).ok_or(Malformed("invalid RDNSequence: invalid attribute value"))?;
+            if kind == OID_X509_COMMON_NAME.as_bytes() {
+                last = Some(text);
+            }
         }
     }
     Ok(last)
 }
 
-fn text(value: &Any<'_>) -> Option<String> {
-    if value.class() != Class::Universal || value.header.is_constructed() {
-        return None;
-    }
+fn text((tag, data): der::Element<'_>) -> Option<String> {
     let only = |is_allowed: fn(u8) -> bool| {
-        der::ascii(value.data).filter(|text| text.bytes().all(is_allowed)).map(str::to_owned)
+        der::ascii(data).filter(|text| text.bytes().all(is_allowed)).map(str::to_owned)
     };
-    match value.tag() {
-        Tag::Utf8String => String::from_utf8(value.data.to_vec()).ok(),
+    // The byte also has the class and the form, which are zero for all these types.
+    match Tag(tag.into()) {
+        Tag::Utf8String => String::from_utf8(data.to_vec()).ok(),
         // Go adds `*` and `&` to the characters of the standard.
         Tag::PrintableString => {
             only(|byte| byte.is_ascii_alphanumeric() || b" '()+,-./:=?*&".contains(&byte))
@@ -153,9 +159,9 @@ fn text(value: &Any<'_>) -> Option<String> {
         Tag::NumericString => only(|byte| byte.is_ascii_digit() || byte == b' '),
         Tag::Ia5String => only(|_| true),
         // Go reads these as Latin-1.
-        Tag::T61String => Some(value.data.iter().copied().map(char::from).collect()),
+        Tag::T61String => Some(data.iter().copied().map(char::from).collect()),
         Tag::BmpString => {
-            let (units, []) = value.data.strip_suffix(&[0, 0]).unwrap_or(value.data).as_chunks::<2>() else {
+            let (units, []) = data.strip_suffix(&[0, 0]).unwrap_or(data).as_chunks::<2>() else {
                 return None;
             };
             let character = |unit: &[u8; 2]| match u16::from_be_bytes(*unit) {
@@ -165,5 +171,30 @@ fn text(value: &Any<'_>) -> Option<String> {
             units.iter().map(character).collect()
         }
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn element(tag: u8, content: &[u8]) -> Vec<u8> {
+        [&[tag, content.len() as u8], content].concat()
+    }
+
+    fn part(common_name: &str) -> Vec<u8> {
+        let fields =
+            [element(der::OID, OID_X509_COMMON_NAME.as_bytes()), element(0x0c, common_name.as_bytes())];
+        element(der::SET, &element(der::SEQUENCE, &fields.concat()))
+    }
+
+    /// Go 1.26 `crypto/x509/parser.go` `parseName`.
+    #[test]
+    fn all_parts_of_a_name_are_read() {
+        let find = |parts: &[Vec<u8>]| last_common_name(&element(der::SEQUENCE, &parts.concat())).ok();
+        assert_eq!(find(&[]), Some(None));
+        assert_eq!(find(&[part("a"), part("b")]), Some(Some("b".to_owned())));
+        assert_eq!(find(&[element(der::SET, &[]), part("a")]), Some(Some("a".to_owned())));
+        assert_eq!(find(&[part("a"), element(der::SEQUENCE, &[])]), None);
     }
 }

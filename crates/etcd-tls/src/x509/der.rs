@@ -1,8 +1,10 @@
-//! Splits DER into elements, for the extensions of which `x509-parser` silently drops invalid parts.
+//! Splits DER into elements, for the names and extensions of which `x509-parser` silently drops invalid parts.
 
 use x509_parser::asn1_rs::{Any, FromDer as _};
 
+pub(super) const OID: u8 = 0x06;
 pub(super) const SEQUENCE: u8 = 0x30;
+pub(super) const SET: u8 = 0x31;
 
 /// The first byte of an element (class, form and tag), and its content.
 pub(super) type Element<'a> = (u8, &'a [u8]);
