@@ -74,6 +74,10 @@ async fn report(mut inspection: Inspection) -> Report {
     for warning in warnings::find(&config, is_first_start, &disk::measure(&sorted.paths)) {
         let _ = writeln!(output, "warning: {}\nhint: {}", warning.problem, warning.hint);
     }
+    if let Some(warning) = sorted.tls.ignored_peer_flags() {
+        let _ =
+            writeln!(output, "warning: {warning}\nhint: set --peer-cert-file and --peer-key-file instead");
+    }
 
     let mut errors: String = mistakes.iter().map(|mistake| format!("etcd: {mistake}\n")).collect();
     for mistake in start_mistakes(&config, &sorted, is_first_start).await.into_iter().chain(refusal) {

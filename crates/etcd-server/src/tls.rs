@@ -87,6 +87,9 @@ impl MemberTls {
         for name in settings.weak_suites() {
             tracing::warn!(name, "a weak cipher suite is left out");
         }
+        if let Some(warning) = settings.ignored_peer_flags() {
+            tracing::warn!("{warning}");
+        }
         let mut automatic = Vec::new();
         let mut make = |name: &str, hosts: Vec<String>| -> Result<_, AutoError> {
             let directory = settings.data_dir.join("fixtures").join(name);

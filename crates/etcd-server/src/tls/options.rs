@@ -53,13 +53,15 @@ impl TlsSettings {
         let mut options = self.common_options()?;
         options.server = pair(cert_file, key_file)?;
         options.client = client_pair(client_cert_file, client_key_file)?;
-        options.trusted_ca = path(trusted_ca_file);
-        options.client_cert_auth = *client_cert_auth;
-        options.crl = path(crl_file);
-        options.allowed_cns.clone_from(allowed_cns);
-        options.allowed_hostnames.clone_from(allowed_hostnames);
         // Automatic certificates are self-signed, so members cannot verify each other.
-        options.skip_verify = self.peer_is_auto() && options.trusted_ca.is_none();
+        options.skip_verify = self.peer_is_auto();
+        if !options.skip_verify {
+            options.trusted_ca = path(trusted_ca_file);
+            options.client_cert_auth = *client_cert_auth;
+            options.crl = path(crl_file);
+            options.allowed_cns.clone_from(allowed_cns);
+            options.allowed_hostnames.clone_from(allowed_hostnames);
+        }
         if is_first_start && options.trusted_ca.is_none() && !self.discovery_domain.is_empty() {
             options.server_name = Some(self.discovery_domain.clone());
         }
@@ -110,6 +112,24 @@ impl TlsSettings {
     /// Returns whether the member creates the certificate of its peer port.
     pub(super) fn peer_is_auto(&self) -> bool {
         self.peer.auto_tls && self.peer.cert_file.is_empty() && self.peer.key_file.is_empty()
+    }
+
+    /// Returns a warning if flags ask for a verification of peers that `--peer-auto-tls` makes impossible.
+    ///
+    /// # Source
+    /// etcd `server/embed/config.go` `PeerSelfCert`, which ignores these flags too.
+    pub(crate) fn ignored_peer_flags(&self) -> Option<String> {
+        let peer = &self.peer;
+        let flags = [
+            ("--peer-client-cert-auth", peer.client_cert_auth),
+            ("--peer-trusted-ca-file", !peer.trusted_ca_file.is_empty()),
+            ("--peer-crl-file", !peer.crl_file.is_empty()),
+            ("--peer-cert-allowed-cn", !peer.allowed_cns.is_empty()),
+            ("--peer-cert-allowed-hostname", !peer.allowed_hostnames.is_empty()),
+        ];
+        let set: Vec<_> = flags.into_iter().filter_map(|(flag, is_set)| is_set.then_some(flag)).collect();
+        (self.peer_is_auto() && !set.is_empty())
+            .then(|| format!("members are NOT verified: --peer-auto-tls turns off {}", set.join(", ")))
     }
 
     /// Returns whether the member creates the certificate of its client ports.

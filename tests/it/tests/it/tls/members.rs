@@ -101,3 +101,14 @@ fn with_automatic_certificates() {
         .argument("--snapshot-catchup-entries=5");
     survive_restarts(start(builder));
 }
+
+/// Two members of etcd 3.7.1 form a cluster with these flags.
+#[test]
+fn automatic_certificates_turn_off_the_verification_of_peers() {
+    let builder = cluster(2).security(vec![Security::Auto]).argument("--peer-client-cert-auth");
+    let cluster = start(builder.argument("--peer-cert-allowed-cn=peer"));
+    let log = std::fs::read_to_string(cluster.member(0).log()).unwrap();
+    let warning =
+        "members are NOT verified: --peer-auto-tls turns off --peer-client-cert-auth, --peer-cert-allowed-cn";
+    assert!(log.contains(warning) || etcd_it::is_go_3_4(), "{log}");
+}
