@@ -108,7 +108,8 @@ pub(crate) fn value_of(key: &str) -> String {
 
 async fn read_all(url: &str) -> BTreeMap<String, String> {
     let mut client = Client::connect([url], None).await.unwrap();
-    let options = GetOptions::new().with_prefix().with_serializable();
+    // Linearizable, because another member may have acknowledged the last put. The data is still that of this member.
+    let options = GetOptions::new().with_prefix();
     let answer = client.get("writer", Some(options)).await.unwrap();
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
     answer.kvs().iter().map(|kv| (text(kv.key()), text(kv.value()))).collect()
