@@ -118,7 +118,8 @@ impl Search<'_> {
         let addresses: Vec<(Target, Vec<SocketAddr>)> = stream::iter(targets)
             .map(|target| async move {
                 // A target is a full name, so the search list must not change it.
-                let address = Address::new(&format!("{}.", target.host), target.port);
+                let dot = if target.host.parse::<std::net::IpAddr>().is_ok() { "" } else { "." };
+                let address = Address::new(&format!("{}{dot}", target.host), target.port);
                 let found = in_time(deadline, &target.host, resolver.resolve(&address)).await?;
                 let found = found.map_err(|cause| DnsError::Target { service: service.to_owned(), cause })?;
                 Ok::<_, DnsError>((target, found))
