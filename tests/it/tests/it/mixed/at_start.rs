@@ -135,8 +135,7 @@ fn a_member_with_v2_keys_is_refused_until_they_are_deleted() {
 fn mount_points_are_converted_if_they_have_enough_space() {
     let (Some(go), Some(unshare)) = (peer_etcd(), foreign("unshare")) else { return };
     if !Command::new(&unshare).args(["--mount", "true"]).status().unwrap().success() {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI needs mount namespaces");
-        eprintln!("SKIPPED: mount namespaces cannot be created");
+        etcd_it::skip("mount namespaces cannot be created");
         return;
     }
     let lone = SingleMember::new();

@@ -26,8 +26,12 @@ impl Host {
             command
         };
         let can_unshare = unshare().args(["ip", "link"]).output().is_ok_and(|output| output.status.success());
-        if is_go_3_4() || !can_unshare {
-            eprintln!("NOT TESTED: a host of its own: it needs namespaces, the program ip, and etcd 3.7");
+        if is_go_3_4() {
+            eprintln!("NOT TESTED: a host of its own: it needs etcd 3.7");
+            return None;
+        }
+        if !can_unshare {
+            etcd_it::skip("network namespaces cannot be created");
             return None;
         }
         let test = std::thread::current().name().unwrap().to_owned();

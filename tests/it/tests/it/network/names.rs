@@ -35,7 +35,7 @@ fn a_silent_name_server_and_a_dead_address_are_skipped() {
 #[test]
 fn a_start_waits_for_records_names_and_members_and_says_so() {
     let Some(host) = Host::enter() else { return };
-    host.write("resolv.conf", "nameserver 127.0.0.53\n");
+    host.write("resolv.conf", "nameserver 127.0.0.53\noptions timeout:1 attempts:1\n");
     let mut first = host.member(0, "http://kv0.my_net.test:2380", "--discovery-srv=my_net.test", &[]);
     let mut gateway =
         host.etcd("gateway start --listen-addr=127.0.0.1:5000 --endpoints=kv0.my_net.test:4000", &[]);

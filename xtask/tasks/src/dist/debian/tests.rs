@@ -8,8 +8,7 @@ use crate::{paths, peers};
 /// Returns `false` if the test must be skipped, which CI does not allow.
 fn has(what: &str, is_there: bool) -> bool {
     if !is_there {
-        assert_ne!(std::env::var("CI").as_deref(), Ok("true"), "CI needs {what}");
-        eprintln!("SKIPPED: this test needs {what}");
+        etcd_testkit::skip(&format!("this test needs {what}"));
     }
     is_there
 }
