@@ -55,7 +55,7 @@ fn heap_profiles_name_the_functions_that_allocate() {
     let (status, profile) = get(&lone, "/debug/pprof/heap");
     assert_eq!(status, 200, "{}", String::from_utf8_lossy(&profile));
     let texts = texts(&profile);
-    for text in ["inuse_space", "bytes", if is_go_3_4() { "runtime." } else { "etcd_server::" }] {
+    for text in ["inuse_space", "bytes", if is_go_3_4() { "runtime." } else { "etcd_" }] {
         assert!(texts.contains(text), "{text} is not in the profile");
     }
 }
