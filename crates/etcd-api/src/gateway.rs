@@ -80,12 +80,15 @@ fn call_of(path: &str) -> Option<(Rpc, &'static Method)> {
 async fn answer_call(api: Api, request: Request<RequestBody>, remote: Remote) -> Response<Body> {
     let (parts, body) = request.into_parts();
     if api.ignores_common_name(&parts.extensions) {
+        discard(body).await;
         return text(StatusCode::BAD_REQUEST, COMMON_NAME_IGNORED).map(Body::http);
     }
     let Some((rpc, method)) = call_of(parts.uri.path()) else {
+        discard(body).await;
         return failure(&Status::not_found("Not Found"));
     };
     if parts.method != http::Method::POST {
+        discard(body).await;
         return failure(&Status::unimplemented("Method Not Allowed"));
     }
     if deadline::timeout(&parts.headers).is_err() {
@@ -106,6 +109,15 @@ async fn answer_call(api: Api, request: Request<RequestBody>, remote: Remote) ->
         (_, false) => gateway.unary(values).await,
     };
     answered.unwrap_or_else(|status| failure(&status))
+}
+
+/// Reads a small body before a refusal. With HTTP/2, an earlier response resets the stream, and curl 7.88 then shows
+/// that instead of the response.
+async fn discard(body: RequestBody) {
+    const LIMIT: usize = 4 << 10;
+    const TIMEOUT: std::time::Duration = std::time::Duration::from_millis(200);
+    let read = http_body_util::BodyExt::collect(http_body_util::Limited::new(body, LIMIT));
+    let _too_large_or_slow = tokio::time::timeout(TIMEOUT, read).await;
 }
 
 /// A request that is being answered.
