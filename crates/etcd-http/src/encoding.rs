@@ -34,7 +34,7 @@ impl Encoding {
         if weight("gzip") > weight("identity") { Self::Gzip } else { Self::Identity }
     }
 
-    /// Encodes a page. Compressing a large page is [long work](crate::long_work()).
+    /// Encodes a page. Compressing a large page is [CPU-bound work](crate::run_cpu_bound()).
     #[must_use]
     pub fn encode(self, page: Bytes) -> Bytes {
         match self {
