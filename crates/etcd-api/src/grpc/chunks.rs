@@ -1,7 +1,7 @@
 //! The source of a response that is sent in parts.
 //!
 //! There are two kinds. Watches and lease renewals create their messages when the connection asks for them. All other
-//! calls fill a [queue](super::stream::QueuedParts) from a task or a thread.
+//! calls fill a [queue](super::stream::QueuedChunks) from a task or a thread.
 
 use std::task::{Context, Poll};
 
