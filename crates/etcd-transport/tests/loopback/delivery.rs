@@ -52,6 +52,8 @@ async fn a_peer_that_refuses_connections_after_a_stream_has_ended() {
     let (a, b) = (TestMember::start(1).await, TestMember::start(2).await);
     pair(&a, &b);
     a.connected(&b).await;
+    // Only the loss of a stream that `a` reads makes it count refusals.
+    b.connected(&a).await;
     assert_eq!(a.node.notes.lock().ended, []);
     let id = b.id;
     b.stop().await;
