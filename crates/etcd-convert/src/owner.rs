@@ -35,7 +35,7 @@ impl Owner {
     }
 
     /// Gives a new file this owner, and gives the group its access. Only root can do this, so other users keep their
-    /// files. A symbolic link is not followed.
+    /// files. A symbolic link and its target stay as they are.
     ///
     /// # Errors
     /// If the owner cannot be changed.
@@ -45,7 +45,10 @@ impl Owner {
         }
         let opened =
             OpenOptions::new().read(true).custom_flags(OFlags::NOFOLLOW.bits().cast_signed()).open(path);
-        opened.and_then(|file| self.apply(&file)).at("change the owner of", path)
+        match opened {
+            Err(_) if path.is_symlink() => Ok(()),
+            opened => opened.and_then(|file| self.apply(&file)).at("change the owner of", path),
+        }
     }
 
     /// Gives a copy the owner of its original. Both are open, so neither can be replaced by a link meanwhile.

@@ -59,10 +59,10 @@ fn new_files_of_root_get_the_owner_of_the_data_directory() {
     staged(&data_dir, Some(&wal), "old").install().unwrap();
     let member = path.join("member");
     let service = Owner::of(&member).unwrap();
-    assert_eq!(member.metadata().unwrap().uid(), SERVICE);
     let database = member.join("snap/db");
-    for path in [&member.join("snap"), &database, &wal, &wal.join("log")] {
-        assert_eq!(Owner::of(path).unwrap(), service, "{}", path.display());
+    for path in [&member, &member.join("snap"), &database, &wal, &wal.join("log")] {
+        let found = path.metadata().unwrap();
+        assert_eq!((found.uid(), found.gid()), (SERVICE, SERVICE), "{}", path.display());
     }
 
     // A link of the service user does not give it files of root.
