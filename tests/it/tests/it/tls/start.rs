@@ -94,7 +94,9 @@ fn invalid_files() {
     assert_contains(&ended, "ClientKeyFile and ClientCertFile must both be present or both absent");
     let both = ["--cert-file", &cert, "--key-file", &key, "--trusted-ca-file", &cert];
     let names = ["--peer-cert-allowed-cn", "a", "--peer-cert-allowed-hostname", "b"];
-    let ended = refuse(&[&both[..], &names].concat());
+    // With an automatic certificate, the names would be ignored.
+    let peer = ["--peer-cert-file", &cert, "--peer-key-file", &key];
+    let ended = refuse(&[&both[..], &peer, &names].concat());
     assert_contains(
         &ended,
         r#"AllowedCNs and AllowedHostnames are mutually exclusive (cns=["a"], hostnames=["b"])"#,
