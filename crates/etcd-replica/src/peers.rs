@@ -13,7 +13,7 @@ use crate::stored::Identity;
 use crate::versions::{MIN_CLUSTER_VERSION, PEER_VERSION};
 use node::PeerNode;
 
-/// How a member connects to the others.
+/// The options of the connections to other members.
 #[derive(Debug)]
 pub struct Network {
     /// The peer URLs of this member. Others use them until the log has its entry.

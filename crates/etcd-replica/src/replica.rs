@@ -128,7 +128,7 @@ pub(crate) struct ReplicaDeps {
     pub(crate) leases: LeaseDeps,
     pub(crate) transport: Transport,
     pub(crate) peer_client: PeerClient,
-    /// Tells whether the cluster has removed this member.
+    /// The latest reason why the cluster may refuse this member, such as its removal.
     pub(crate) mismatch: watch::Receiver<Option<Mismatch>>,
 }
 

@@ -1,4 +1,4 @@
-//! What a member has on its disk when it starts.
+//! The log and the database of a member at its start.
 
 use std::path::PathBuf;
 

@@ -6,7 +6,7 @@ use etcd_proto::etcdserverpb::{RequestOp, TxnRequest};
 /// The range end that means the end of the key space.
 const TO_THE_END: &[u8] = b"\0";
 
-/// What one operation means for this rule.
+/// The meaning of one operation for this rule.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Effect<'a> {
     /// It deletes this key and all later ones.
