@@ -98,28 +98,28 @@ impl Api {
         let traced = if grpc::is_call(&request) { self.trace(&request) } else { None };
         let route = self.route(request, client);
         // Boxed, because the HTTP library and the runtime move a future several times before it runs.
-        let answer = Box::pin(route.answer());
+        let response = Box::pin(route.handle());
         async move {
-            let answer = match &traced {
-                Some(traced) => traced.run(answer).await,
-                None => answer.await,
+            let response = match &traced {
+                Some(traced) => traced.run(response).await,
+                None => response.await,
             };
-            if let Some(ended) = answer.body().ended() {
+            if let Some(ended) = response.body().ended() {
                 etcd_http::reset_with(ended.clone());
             }
-            with_trace(answer, traced)
+            with_trace(response, traced)
         }
     }
 
     /// Answers the gRPC call of a request that has already passed the checks of the listener.
     pub(crate) async fn call(&self, request: Request<RequestBody>, remote: Remote) -> Response<Body> {
         let traced = self.trace(&request);
-        let answer = Box::pin(self.route_grpc(request, remote).answer());
-        let answer = match &traced {
-            Some(traced) => traced.run(answer).await,
-            None => answer.await,
+        let response = Box::pin(self.route_grpc(request, remote).handle());
+        let response = match &traced {
+            Some(traced) => traced.run(response).await,
+            None => response.await,
         };
-        with_trace(answer, traced)
+        with_trace(response, traced)
     }
 
     fn trace(&self, request: &Request<RequestBody>) -> Option<Box<Traced>> {

@@ -44,13 +44,13 @@ macro_rules! changes {
         }
 
         $(impl Unary for $request {
-            type Answer = $response;
+            type Reply = $response;
 
             async fn run(self, call: &Call) -> Result<$response, Error> {
                 call.replica.change_accounts(&call.caller, AccountChange::$name(self)).await?;
-                let mut answer = $response::default();
-                call.fill(&mut answer.header);
-                Ok(answer)
+                let mut reply = $response::default();
+                call.fill(&mut reply.header);
+                Ok(reply)
             }
         })*
     };
@@ -82,15 +82,15 @@ changes! {
 }
 
 macro_rules! reads {
-    ($($request:ident -> $response:ident, |$self:ident, $call:ident| $answer:expr;)*) => {
+    ($($request:ident -> $response:ident, |$self:ident, $call:ident| $reply:expr;)*) => {
         $(impl Unary for $request {
-            type Answer = $response;
+            type Reply = $response;
 
             async fn run(self, $call: &Call) -> Result<$response, Error> {
                 let $self = self;
-                let mut answer: $response = $answer;
-                $call.fill(&mut answer.header);
-                Ok(answer)
+                let mut reply: $response = $reply;
+                $call.fill(&mut reply.header);
+                Ok(reply)
             }
         })*
     };

@@ -214,7 +214,7 @@ async fn enter(call: Call, prefix: Bytes, lease: i64, value: Bytes) -> Result<Ca
         failure: vec![op(Request::RequestRange(own)), op(Request::RequestRange(first))],
     };
     let entered = call.complete(call.replica.txn(&call.caller, request)).await;
-    if let Err(Error::AppliedWithoutAnswer(_)) = &entered {
+    if let Err(Error::AppliedWithoutResponse(_)) = &entered {
         // The key would block other candidates until its lease expires.
         let delete = DeleteRangeRequest { key: key.clone(), ..DeleteRangeRequest::default() };
         let _ended = call.replica.delete_range(&call.caller, delete).await;

@@ -14,20 +14,20 @@ use crate::grpc::Unary;
 use crate::{Access, Error};
 
 impl Unary for MemberListRequest {
-    type Answer = MemberListResponse;
+    type Reply = MemberListResponse;
 
     async fn run(self, call: &Call) -> Result<MemberListResponse, Error> {
         if self.linearizable {
             call.replica.linearize().await?;
         }
         // Checked after the barrier, so that the current users are used.
-        call.replica.permit(&call.caller, Access::User).await?;
+        call.replica.authorize(&call.caller, Access::User).await?;
         Ok(MemberListResponse { header: header(call), members: to_wire(call.replica.members()) })
     }
 }
 
 impl Unary for MemberAddRequest {
-    type Answer = MemberAddResponse;
+    type Reply = MemberAddResponse;
 
     async fn run(self, call: &Call) -> Result<MemberAddResponse, Error> {
         let member = Member::unstarted(&parse(&self.peer_ur_ls)?, SystemTime::now());
@@ -39,7 +39,7 @@ impl Unary for MemberAddRequest {
 }
 
 impl Unary for MemberRemoveRequest {
-    type Answer = MemberRemoveResponse;
+    type Reply = MemberRemoveResponse;
 
     async fn run(self, call: &Call) -> Result<MemberRemoveResponse, Error> {
         let members =
@@ -49,7 +49,7 @@ impl Unary for MemberRemoveRequest {
 }
 
 impl Unary for MemberUpdateRequest {
-    type Answer = MemberUpdateResponse;
+    type Reply = MemberUpdateResponse;
 
     async fn run(self, call: &Call) -> Result<MemberUpdateResponse, Error> {
         let peer_urls = parse(&self.peer_ur_ls)?.to_strings();
@@ -60,7 +60,7 @@ impl Unary for MemberUpdateRequest {
 }
 
 impl Unary for MemberPromoteRequest {
-    type Answer = MemberPromoteResponse;
+    type Reply = MemberPromoteResponse;
 
     async fn run(self, call: &Call) -> Result<MemberPromoteResponse, Error> {
         let members =

@@ -28,7 +28,7 @@ const MISSING_LEADER_KEY: &str = r#""leader" field must be provided"#;
 
 impl Unary for CampaignRequest {
     const WAITS: bool = true;
-    type Answer = CampaignResponse;
+    type Reply = CampaignResponse;
 
     async fn run(self, call: &Call) -> Result<CampaignResponse, Error> {
         // Boxed, because it would increase the future of all other calls.
@@ -63,17 +63,17 @@ async fn wait_until_elected(call: &Call, candidate: &Candidate, value: Bytes) ->
 }
 
 impl Unary for ProclaimRequest {
-    type Answer = ProclaimResponse;
+    type Reply = ProclaimResponse;
 
     async fn run(self, call: &Call) -> Result<ProclaimResponse, Error> {
         let Some(LeaderKey { key, rev, lease, .. }) = self.leader else { return Err(missing()) };
         let lease = lease_or_new(&*call.replica, &call.caller, lease).await.map_err(Error::through_client)?;
         // Boxed, because it would increase the future of all other calls.
-        let answer = Box::pin(transact(call, proclamation(key, rev, self.value, lease))).await?;
-        if !answer.succeeded {
+        let response = Box::pin(transact(call, proclamation(key, rev, self.value, lease))).await?;
+        if !response.succeeded {
             return Err(Error::Unknown(NOT_LEADER.into()));
         }
-        Ok(ProclaimResponse { header: answer.header })
+        Ok(ProclaimResponse { header: response.header })
     }
 }
 
@@ -87,7 +87,7 @@ fn proclamation(key: Bytes, revision: i64, value: Bytes, lease: i64) -> TxnReque
 }
 
 impl Unary for ResignRequest {
-    type Answer = ResignResponse;
+    type Reply = ResignResponse;
 
     /// Also succeeds if the client is no longer the leader.
     async fn run(self, call: &Call) -> Result<ResignResponse, Error> {
@@ -105,14 +105,14 @@ impl Unary for ResignRequest {
 /// Executes a transaction with a key from the client. The response has a complete header.
 async fn transact(call: &Call, request: TxnRequest) -> Result<TxnResponse, Error> {
     validate::txn(&request, 1).map_err(Error::through_client)?;
-    let answer = call.complete(call.replica.txn(&call.caller, request)).await;
-    let mut answer = answer.map_err(Error::through_client)?;
-    call.fill(&mut answer.header);
-    Ok(answer)
+    let response = call.complete(call.replica.txn(&call.caller, request)).await;
+    let mut response = response.map_err(Error::through_client)?;
+    call.fill(&mut response.header);
+    Ok(response)
 }
 
 impl Unary for LeaderRequest {
-    type Answer = LeaderResponse;
+    type Reply = LeaderResponse;
 
     async fn run(self, call: &Call) -> Result<LeaderResponse, Error> {
         let RangeResponse { header, kvs, .. } = leader(call, &prefix(&self.name), false).await?;

@@ -26,7 +26,7 @@ macro_rules! table {
             StreamFiltered,
             /// The response is too large for a message. The text is that of grpc-go.
             #[error("grpc: trying to send message larger than max ({size} vs. {limit})")]
-            AnswerTooLarge {
+            ResponseTooLarge {
                 /// The size of the message in bytes.
                 size: u64,
                 /// The maximum size of a message in bytes.
@@ -34,7 +34,7 @@ macro_rules! table {
             },
             /// The response needs more memory than allowed. Not in etcd's table.
             #[error("etcdserver: the answer is larger than {} MiB, read less at once", .limit >> 20)]
-            AnswerOverLimit {
+            ResponseOverLimit {
                 /// The limit in bytes.
                 limit: usize,
             },
@@ -48,7 +48,7 @@ macro_rules! table {
             },
             /// The request was applied, but the response cannot be returned for this reason.
             #[error("etcdserver: the request was applied, but there is no answer: {0}")]
-            AppliedWithoutAnswer(Box<str>),
+            AppliedWithoutResponse(Box<str>),
             /// An error that is not in the table. As in etcd, the code is `Unknown`, and the text is unchanged.
             #[error("{0}")]
             Unknown(Box<str>),
@@ -63,10 +63,10 @@ macro_rules! table {
                 match self {
                     $(Self::$name => Code::$code,)*
                     Self::NotAvailable(_) | Self::StreamSorted | Self::StreamFiltered => Code::Unimplemented,
-                    Self::AnswerTooLarge { .. }
-                    | Self::AnswerOverLimit { .. }
+                    Self::ResponseTooLarge { .. }
+                    | Self::ResponseOverLimit { .. }
                     | Self::CompareOverLimit { .. }
-                    | Self::AppliedWithoutAnswer(_) => Code::ResourceExhausted,
+                    | Self::AppliedWithoutResponse(_) => Code::ResourceExhausted,
                     Self::Unknown(_) => Code::Unknown,
                 }
             }
@@ -212,7 +212,7 @@ impl Error {
     #[must_use]
     pub fn after_a_change(self) -> Self {
         let reason = self.to_string();
-        Self::AppliedWithoutAnswer(reason.strip_prefix("etcdserver: ").unwrap_or(&reason).into())
+        Self::AppliedWithoutResponse(reason.strip_prefix("etcdserver: ").unwrap_or(&reason).into())
     }
 }
 

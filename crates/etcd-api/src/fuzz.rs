@@ -16,9 +16,9 @@ pub fn gateway_request(data: &[u8]) {
 }
 
 /// Encodes the bytes of a response as JSON. The first byte selects the method.
-pub fn gateway_answer(data: &[u8]) {
+pub fn gateway_response(data: &[u8]) {
     if let Some((number, wire)) = data.split_first() {
-        crate::gateway::fuzz::answer(usize::from(*number), wire);
+        crate::gateway::fuzz::handle(usize::from(*number), wire);
     }
 }
 

@@ -60,15 +60,15 @@ pub(crate) fn is_gateway_path(path: &str) -> bool {
 }
 
 /// Answers a request with such a path, also as a WebSocket if the call answers with a stream.
-pub(crate) async fn answer(api: Api, request: Request<RequestBody>, client: &Client) -> Response<Body> {
+pub(crate) async fn handle(api: Api, request: Request<RequestBody>, client: &Client) -> Response<Body> {
     let is_stream = |path: &str| call_of(path).is_some_and(|(_, method)| method.streams_responses);
     if websocket::is_wanted(request.headers())
         && is_stream(request.uri().path())
         && !api.ignores_common_name(request.extensions())
     {
-        return websocket::answer(api, request.into_parts().0, client).await;
+        return websocket::handle(api, request.into_parts().0, client).await;
     }
-    answer_call(api, request, client.remote).await
+    handle_call(api, request, client.remote).await
 }
 
 /// Returns the call of a path.
@@ -77,7 +77,7 @@ fn call_of(path: &str) -> Option<(Rpc, &'static Method)> {
     CALLS.get(newer.as_deref().unwrap_or(path)).copied()
 }
 
-async fn answer_call(api: Api, request: Request<RequestBody>, remote: Remote) -> Response<Body> {
+async fn handle_call(api: Api, request: Request<RequestBody>, remote: Remote) -> Response<Body> {
     let (parts, body) = request.into_parts();
     if api.ignores_common_name(&parts.extensions) {
         discard(body).await;
@@ -184,8 +184,7 @@ impl Gateway {
 fn frame(method: &Method, json: &[u8]) -> Result<Bytes, Status> {
     let mut frame = Vec::with_capacity(PREFIX + json.len());
     frame.put_bytes(0, PREFIX);
-    decode::message(method.request, json, &mut frame)
-        .map_err(|mistake| Status::invalid_argument(mistake.0))?;
+    decode::message(method.request, json, &mut frame).map_err(|error| Status::invalid_argument(error.0))?;
     let length = u32::try_from(frame.len() - PREFIX).map_err(|_| Status::resource_exhausted("too large"))?;
     frame[1..PREFIX].copy_from_slice(&length.to_be_bytes());
     Ok(frame.into())

@@ -22,7 +22,7 @@ mod started_call;
 mod stream;
 
 pub(crate) use body::Body;
-pub(crate) use call::{Received, RequestSummary, Unary, answer, answer_range, receive, refuse};
+pub(crate) use call::{Received, RequestSummary, Unary, handle, handle_range, receive, refuse};
 pub(crate) use chunks::{Chunk, ChunkSource};
 pub(crate) use health::{HealthService, health};
 pub(crate) use leader::{leader_is_lost, requires_leader};
@@ -32,7 +32,7 @@ pub(crate) use response_sender::ResponseSender;
 pub(crate) use rpc::Rpc;
 pub(crate) use slow::SlowLog;
 pub(crate) use started_call::StartedCall;
-pub(crate) use stream::{Producer, ServerStream, Sink, answer_stream};
+pub(crate) use stream::{Producer, ServerStream, Sink, handle_stream};
 #[cfg(test)]
 pub(crate) use stream::{Taken, take};
 

@@ -23,7 +23,7 @@ use crate::api::Shared;
 
 /// Returns all routes.
 pub(crate) fn router(shared: Arc<Shared>) -> Router {
-    probes().route("/version", any(version)).route("/debug/vars", any(vars::answer)).with_state(shared)
+    probes().route("/version", any(version)).route("/debug/vars", any(vars::handle)).with_state(shared)
 }
 
 /// Returns the routes of `--listen-metrics-urls`.
@@ -33,7 +33,7 @@ pub(crate) fn metrics_router(shared: Arc<Shared>) -> Router {
 
 fn probes() -> Router<Arc<Shared>> {
     checks::routes()
-        .route("/health", any(health::answer))
+        .route("/health", any(health::handle))
         .route("/metrics", any(show_metrics))
         .fallback(async || text(StatusCode::NOT_FOUND, "404 page not found\n"))
 }

@@ -8,10 +8,10 @@ use etcd_proto::etcdserverpb::{
 
 use crate::api::Call;
 use crate::grpc::{RequestSummary, Unary};
-use crate::{Answer, Error, validate};
+use crate::{Error, Reply, validate};
 
 impl Unary for RangeRequest {
-    type Answer = Answer<EncodedRange>;
+    type Reply = Reply<EncodedRange>;
 
     fn for_learner(&self) -> bool {
         self.serializable
@@ -21,14 +21,14 @@ impl Unary for RangeRequest {
         RequestSummary { key: self.key.clone(), count: 0 }
     }
 
-    fn count(answer: &EncodedRange) -> i64 {
-        answer.count
+    fn count(response: &EncodedRange) -> i64 {
+        response.count
     }
 
-    async fn run(self, call: &Call) -> Result<Answer<EncodedRange>, Error> {
+    async fn run(self, call: &Call) -> Result<Reply<EncodedRange>, Error> {
         validate::range(&self)?;
-        let answer = call.replica.range(&call.caller, self).await?;
-        Ok(call.fill_answer(answer, |answer| &mut answer.header))
+        let response = call.replica.range(&call.caller, self).await?;
+        Ok(call.fill_response(response, |response| &mut response.header))
     }
 }
 
@@ -47,44 +47,44 @@ pub(crate) fn decoded(range: EncodedRange) -> Result<RangeResponse, Error> {
 }
 
 impl Unary for PutRequest {
-    type Answer = PutResponse;
+    type Reply = PutResponse;
 
     fn summary(&self) -> RequestSummary {
         RequestSummary { key: self.key.clone(), count: 1 }
     }
 
-    fn count(_answer: &PutResponse) -> i64 {
+    fn count(_response: &PutResponse) -> i64 {
         0
     }
 
     async fn run(self, call: &Call) -> Result<PutResponse, Error> {
         validate::put(&self)?;
-        let mut answer = call.replica.put(&call.caller, self).await?;
-        call.fill(&mut answer.header);
-        Ok(answer)
+        let mut response = call.replica.put(&call.caller, self).await?;
+        call.fill(&mut response.header);
+        Ok(response)
     }
 }
 
 impl Unary for DeleteRangeRequest {
-    type Answer = Answer<DeleteRangeResponse>;
+    type Reply = Reply<DeleteRangeResponse>;
 
     fn summary(&self) -> RequestSummary {
         RequestSummary { key: self.key.clone(), count: 0 }
     }
 
-    fn count(answer: &DeleteRangeResponse) -> i64 {
-        answer.deleted
+    fn count(response: &DeleteRangeResponse) -> i64 {
+        response.deleted
     }
 
-    async fn run(self, call: &Call) -> Result<Answer<DeleteRangeResponse>, Error> {
+    async fn run(self, call: &Call) -> Result<Reply<DeleteRangeResponse>, Error> {
         validate::delete_range(&self)?;
-        let answer = call.replica.delete_range(&call.caller, self).await?;
-        Ok(call.fill_answer(answer, |answer| &mut answer.header))
+        let response = call.replica.delete_range(&call.caller, self).await?;
+        Ok(call.fill_response(response, |response| &mut response.header))
     }
 }
 
 impl Unary for TxnRequest {
-    type Answer = Answer<TxnResponse>;
+    type Reply = Reply<TxnResponse>;
 
     fn summary(&self) -> RequestSummary {
         let key = self.compare.first().map(|compare| compare.key.clone()).unwrap_or_default();
@@ -96,23 +96,23 @@ impl Unary for TxnRequest {
         self.success.iter().chain(&self.failure).all(is_range)
     }
 
-    fn count(_answer: &TxnResponse) -> i64 {
+    fn count(_response: &TxnResponse) -> i64 {
         0
     }
 
-    async fn run(self, call: &Call) -> Result<Answer<TxnResponse>, Error> {
+    async fn run(self, call: &Call) -> Result<Reply<TxnResponse>, Error> {
         validate::txn(&self, call.options.max_txn_ops)?;
-        let answer = call.replica.txn(&call.caller, self).await?;
-        Ok(call.fill_answer(answer, |answer| &mut answer.header))
+        let response = call.replica.txn(&call.caller, self).await?;
+        Ok(call.fill_response(response, |response| &mut response.header))
     }
 }
 
 impl Unary for CompactionRequest {
-    type Answer = CompactionResponse;
+    type Reply = CompactionResponse;
 
     async fn run(self, call: &Call) -> Result<CompactionResponse, Error> {
-        let mut answer = call.replica.compact(&call.caller, self).await?;
-        call.fill(&mut answer.header);
-        Ok(answer)
+        let mut response = call.replica.compact(&call.caller, self).await?;
+        call.fill(&mut response.header);
+        Ok(response)
     }
 }

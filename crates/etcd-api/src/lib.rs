@@ -59,8 +59,8 @@ pub use api::{Api, Options, ServiceSet};
 pub use auth::{Access, AccountChange, Caller, CommonName, Credentials};
 pub use error::Error;
 pub use replica::{
-    Accounts, Answer, CancelCheck, Deferred, ExclusivePermit, KeyspaceHash, Maintenance, MemberView,
-    MembersError, Membership, RangeCursor, RangePosition, RangeTail, Replica, ReplicaStatus, SnapshotSource,
+    Accounts, CancelCheck, Deferred, ExclusivePermit, KeyspaceHash, Maintenance, MemberView, MembersError,
+    Membership, RangeCursor, RangePosition, RangeTail, Replica, ReplicaStatus, Reply, SnapshotSource,
 };
 pub use timings::{Delay, RequestTimings, Wait};
 pub use trace::{Span, Tracer};

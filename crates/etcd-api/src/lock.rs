@@ -14,7 +14,7 @@ const SESSION_EXPIRED: &str = "mutex: session is expired";
 
 impl Unary for LockRequest {
     const WAITS: bool = true;
-    type Answer = LockResponse;
+    type Reply = LockResponse;
 
     async fn run(self, call: &Call) -> Result<LockResponse, Error> {
         // Boxed, because it would increase the future of all other calls.
@@ -47,7 +47,7 @@ async fn acquire(call: &Call, candidate: &Candidate) -> Result<ResponseHeader, W
 }
 
 impl Unary for UnlockRequest {
-    type Answer = UnlockResponse;
+    type Reply = UnlockResponse;
 
     async fn run(self, call: &Call) -> Result<UnlockResponse, Error> {
         let request = DeleteRangeRequest { key: self.key, ..DeleteRangeRequest::default() };

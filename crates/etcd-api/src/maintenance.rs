@@ -14,7 +14,7 @@ use crate::api::Call;
 use crate::grpc::Unary;
 
 impl Unary for StatusRequest {
-    type Answer = StatusResponse;
+    type Reply = StatusResponse;
 
     fn for_learner(&self) -> bool {
         true
@@ -52,7 +52,7 @@ impl Unary for StatusRequest {
 }
 
 impl Unary for HashKvRequest {
-    type Answer = HashKvResponse;
+    type Reply = HashKvResponse;
 
     async fn run(self, call: &Call) -> Result<HashKvResponse, Error> {
         let found = call.replica.hash_kv(self.revision).await?;
@@ -68,7 +68,7 @@ impl Unary for HashKvRequest {
 }
 
 impl Unary for HashRequest {
-    type Answer = HashResponse;
+    type Reply = HashResponse;
 
     async fn run(self, call: &Call) -> Result<HashResponse, Error> {
         let hash = call.replica.hash().await?;
@@ -79,7 +79,7 @@ impl Unary for HashRequest {
 }
 
 impl Unary for DefragmentRequest {
-    type Answer = DefragmentResponse;
+    type Reply = DefragmentResponse;
 
     /// As in etcd, the response has no header.
     async fn run(self, call: &Call) -> Result<DefragmentResponse, Error> {
@@ -103,7 +103,7 @@ async fn defragment_unserving(call: Call) -> Result<(), Error> {
 }
 
 impl Unary for MoveLeaderRequest {
-    type Answer = MoveLeaderResponse;
+    type Reply = MoveLeaderResponse;
 
     /// As in etcd, the response has no header.
     async fn run(self, call: &Call) -> Result<MoveLeaderResponse, Error> {
@@ -117,7 +117,7 @@ impl Unary for MoveLeaderRequest {
 }
 
 impl Unary for DowngradeRequest {
-    type Answer = DowngradeResponse;
+    type Reply = DowngradeResponse;
 
     async fn run(self, call: &Call) -> Result<DowngradeResponse, Error> {
         let action = DowngradeAction::try_from(self.action)
@@ -130,7 +130,7 @@ impl Unary for DowngradeRequest {
 }
 
 impl Unary for AlarmRequest {
-    type Answer = AlarmResponse;
+    type Reply = AlarmResponse;
 
     /// All users can list alarms. Only administrators can raise and clear them.
     fn needs_admin(&self) -> bool {

@@ -85,10 +85,10 @@ impl ServerStream for RangeStream {
     type Request = RangeRequest;
 
     fn slots<'a>(request: &RangeRequest, call: &'a Call) -> &'a FairSemaphore {
-        if has_parts(request) { &call.long_ranges } else { &call.large_answers }
+        if has_parts(request) { &call.long_ranges } else { &call.large_responses }
     }
 
-    async fn permit(request: &RangeRequest, call: &Call) -> Result<(), Error> {
+    async fn authorize(request: &RangeRequest, call: &Call) -> Result<(), Error> {
         validate::range(request)?;
         if !is_order_of_streams(request) {
             return Err(Error::StreamSorted);
@@ -96,7 +96,7 @@ impl ServerStream for RangeStream {
         if has_filter(request) {
             return Err(Error::StreamFiltered);
         }
-        call.replica.permit_range(&call.caller, request).await
+        call.replica.authorize_range(&call.caller, request).await
     }
 
     async fn prepare(request: RangeRequest, call: &Call) -> Result<Producer, Error> {
@@ -108,10 +108,10 @@ impl ServerStream for RangeStream {
                 Ok(Box::new(move |sink| stream(&*cursor, &header, sink)))
             }
             None => {
-                let answer = call.replica.range(&call.caller, request).await?;
-                let answer = call.fill_answer(answer, |answer| &mut answer.header);
+                let response = call.replica.range(&call.caller, request).await?;
+                let response = call.fill_response(response, |response| &mut response.header);
                 Ok(Box::new(move |sink| {
-                    let range_response = Some(decoded(answer.make(&|| sink.is_wanted())?)?);
+                    let range_response = Some(decoded(response.make(&|| sink.is_wanted())?)?);
                     sink.send(&RangeStreamResponse { range_response })
                 }))
             }
@@ -381,7 +381,7 @@ impl Ends {
         }
         let size = fields.len() as u64 + pairs + rest.len() as u64;
         if size > SEND_LIMIT {
-            return Err(Error::AnswerTooLarge { size, limit: SEND_LIMIT });
+            return Err(Error::ResponseTooLarge { size, limit: SEND_LIMIT });
         }
         let mut head = BytesMut::with_capacity(PREFIX + fields.len());
         head.put_u8(0);

@@ -1,11 +1,11 @@
 //! The traits that a member implements to serve the API.
 
 mod accounts;
-mod answer;
 mod exclusive_permit;
 mod maintenance;
 mod members;
 mod range;
+mod reply;
 
 use async_trait::async_trait;
 use etcd_membership::{ClusterId, Member, MemberId};
@@ -19,12 +19,12 @@ use etcd_proto::etcdserverpb::{
 use crate::{Caller, Error};
 
 pub use accounts::Accounts;
-pub(crate) use answer::complete;
-pub use answer::{Answer, CancelCheck, Deferred};
 pub use exclusive_permit::ExclusivePermit;
 pub use maintenance::{Maintenance, SnapshotSource};
 pub use members::{MembersError, Membership};
 pub use range::{RangeCursor, RangePosition, RangeTail};
+pub(crate) use reply::complete;
+pub use reply::{CancelCheck, Deferred, Reply};
 
 /// A member with a replicated key-value store.
 ///
@@ -39,12 +39,12 @@ pub use range::{RangeCursor, RangePosition, RangeTail};
 #[async_trait]
 pub trait Replica: Accounts + Maintenance + Membership {
     /// Reads a range. The read is linearizable unless `serializable` is set.
-    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Answer<EncodedRange>, Error>;
+    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Reply<EncodedRange>, Error>;
 
     /// Waits until a range can be opened: until the replica is up to date, unless `serializable` is set, and until the
     /// client has read most of its previous responses. Then checks the permission. [`Replica::open_range`] is called
     /// after this, with `serializable` set.
-    async fn permit_range(&self, caller: &Caller, request: &RangeRequest) -> Result<(), Error>;
+    async fn authorize_range(&self, caller: &Caller, request: &RangeRequest) -> Result<(), Error>;
 
     /// Opens a range that is read in parts. The read is linearizable unless `serializable` is set. Returns `None` if
     /// the replica does not support this. Then [`Replica::range`] is called instead.
@@ -64,10 +64,10 @@ pub trait Replica: Accounts + Maintenance + Membership {
         &self,
         caller: &Caller,
         request: DeleteRangeRequest,
-    ) -> Result<Answer<DeleteRangeResponse>, Error>;
+    ) -> Result<Reply<DeleteRangeResponse>, Error>;
 
     /// Executes a transaction. A transaction without writes is executed like a read.
-    async fn txn(&self, caller: &Caller, request: TxnRequest) -> Result<Answer<TxnResponse>, Error>;
+    async fn txn(&self, caller: &Caller, request: TxnRequest) -> Result<Reply<TxnResponse>, Error>;
 
     /// Removes all revisions before a revision. If `physical` is set, waits until they are removed from the storage.
     async fn compact(&self, caller: &Caller, request: CompactionRequest)
@@ -101,12 +101,12 @@ pub trait Replica: Accounts + Maintenance + Membership {
         &self,
         _caller: &Caller,
         _request: LeaseTimeToLiveRequest,
-    ) -> Result<Answer<LeaseTimeToLiveResponse>, Error> {
+    ) -> Result<Reply<LeaseTimeToLiveResponse>, Error> {
         Err(Error::NotAvailable("LeaseTimeToLive"))
     }
 
     /// Returns the ids of all leases.
-    async fn leases(&self, _caller: &Caller) -> Result<Answer<Vec<i64>>, Error> {
+    async fn leases(&self, _caller: &Caller) -> Result<Reply<Vec<i64>>, Error> {
         Err(Error::NotAvailable("LeaseLeases"))
     }
 

@@ -23,7 +23,7 @@ struct ApiService(Api);
 impl Service for ApiService {
     type Body = Body;
 
-    fn answer(
+    fn handle(
         &self,
         mut request: Request<Incoming>,
         client: &Client,

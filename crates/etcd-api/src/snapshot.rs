@@ -36,7 +36,7 @@ impl ServerStream for Snapshot {
         true
     }
 
-    async fn permit(_request: &SnapshotRequest, _call: &Call) -> Result<(), Error> {
+    async fn authorize(_request: &SnapshotRequest, _call: &Call) -> Result<(), Error> {
         // The table of calls requires the role `root`, which is already checked.
         Ok(())
     }

@@ -3,15 +3,15 @@
 //! A [`Session`] is one watch stream. [`watch()`] serves it over HTTP/2, and [`open`] provides it to other code in
 //! this process.
 
-mod answer;
 mod encode;
 mod fragment;
 mod local;
+mod responses;
 mod session;
 
-pub(crate) use answer::watch;
 pub use local::WatchStream;
 pub(crate) use local::open;
+pub(crate) use responses::watch;
 use session::Session;
 
 #[cfg(test)]

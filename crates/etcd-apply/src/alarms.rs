@@ -96,7 +96,7 @@ impl AlarmState {
     /// # Source
     /// etcd `server/etcdserver/apply/apply.go`, `applierV3Capped` and `applierV3Corrupt`. Unlike etcd, this
     /// also considers puts in nested transactions and the v2 keys.
-    pub fn refusal(&self, request: &Request) -> Option<ApplyError> {
+    pub fn rejection(&self, request: &Request) -> Option<ApplyError> {
         let kinds = self.0.kinds.load(Ordering::Relaxed);
         if kinds == 0 {
             return None;
@@ -113,7 +113,7 @@ impl AlarmState {
     pub fn early_refusal(&self, request: &Request) -> Option<ApplyError> {
         let Request::Txn(txn) = request else { return None };
         let is_put = |op: &RequestOp| matches!(op.request, Some(request_op::Request::RequestPut(_)));
-        let refused = self.refusal(request)?;
+        let refused = self.rejection(request)?;
         (!txn.success.iter().chain(&txn.failure).any(is_put)).then_some(refused)
     }
 

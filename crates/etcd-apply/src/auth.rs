@@ -1,7 +1,7 @@
 //! Users and roles, and their records in the storage.
 
+mod authorize;
 mod change;
-mod permit;
 mod records;
 mod request;
 
@@ -11,7 +11,7 @@ use arc_swap::ArcSwap;
 use etcd_auth::{AuthError, AuthStore, Touched};
 use etcd_storage::{Batch, Storage};
 
-pub use permit::LeaseKeys;
+pub use authorize::LeaseKeys;
 pub use records::AuthLoadError;
 pub use request::AuthRequest;
 

@@ -69,7 +69,7 @@ impl Machine {
         alarms.load(&storage)?;
         downgrade.load(&storage)?;
         let conf_state = conf_state::load(&storage)?;
-        let applied = storage.durable_mark();
+        let applied = storage.durable_index();
         let term = load_term(&storage)?;
         let max_learners = options.max_learners;
         Ok(Self {
@@ -209,16 +209,16 @@ impl Machine {
                 Envelope::decode_bare_v2(entry.data.clone()).ok_or(Fatal::Malformed { index, source })?
             }
         };
-        let refusal = self.alarms.refusal(&envelope.request);
-        let is_refused = refusal.is_some();
-        let permitted = self.auth.permit(&envelope, &|id, from| self.leases.leases().next_key(id, from));
+        let rejection = self.alarms.rejection(&envelope.request);
+        let is_refused = rejection.is_some();
+        let permitted = self.auth.authorize(&envelope, &|id, from| self.leases.leases().next_key(id, from));
         let mut outcome = match &envelope.request {
             _ if permitted.is_err() => permitted.map(|()| Response::Done).map_err(ApplyError::from),
             Request::Auth(request) => self
                 .auth
                 .apply(request, index, txn.batch(), &mut |event| observer.tokens_changed(event))
                 .map_err(ApplyError::from),
-            _ if refusal.is_some() => refusal.map_or(Ok(Response::Done), Err),
+            _ if rejection.is_some() => rejection.map_or(Ok(Response::Done), Err),
             Request::Alarm(request) => Ok(Response::Alarms(self.alarms.apply(request, txn.batch()))),
             Request::DowngradeInfoSet(request) => {
                 self.downgrade.apply(request, txn.batch());
@@ -244,7 +244,7 @@ impl Machine {
         if outcome.is_err()
             && !is_refused
             && let Some(rest) = old_versions::without_ranges(&envelope, self.cluster.get().version())
-            && self.auth.permit(&rest, &|id, from| self.leases.leases().next_key(id, from)).is_ok()
+            && self.auth.authorize(&rest, &|id, from| self.leases.leases().next_key(id, from)).is_ok()
             && let Err(error) = apply_keys(&mut txn, &mut self.leases, &rest.request)
         {
             outcome = Err(error);

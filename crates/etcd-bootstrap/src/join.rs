@@ -31,7 +31,7 @@ pub(crate) async fn existing_cluster(
     let local = local_member(&expected, options, map)?;
     let others = expected.remote_peer_urls(&options.name);
     // The names of the members may not resolve yet, or the network of this host is not ready.
-    let may_pass = |error: &FetchError| *error == FetchError::NoAnswer && !others.is_empty();
+    let may_pass = |error: &FetchError| *error == FetchError::NoResponse && !others.is_empty();
     let fetch = || fetch_cluster(probe, &others, FETCH_LIMIT, true);
     let running = wait_for("a member of the running cluster", START_LIMIT, may_pass, fetch).await;
     let running = running.map_err(BootstrapError::unreachable)?;

@@ -82,7 +82,7 @@ pub async fn check(options: &Options, resolver: &impl HostResolver) -> Vec<Boots
     match (&options.mechanism, options.mechanism.token()) {
         (_, Some(_)) if options.mode == Mode::Join => vec![BootstrapError::DiscoveryWhileJoining],
         (Mechanism::Static, _) => match options.initial_cluster.parse() {
-            Ok(map) => start::mistakes(options, &map, resolver).await,
+            Ok(map) => start::errors(options, &map, resolver).await,
             Err(cause) => vec![BootstrapError::InitialCluster { cause }],
         },
         _ => Vec::new(),

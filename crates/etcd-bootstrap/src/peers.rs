@@ -56,7 +56,7 @@ impl PeerProbe for Offline {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum FetchError {
     #[error("could not retrieve cluster information from the given URLs")]
-    NoAnswer,
+    NoResponse,
     #[error("failed to get raft cluster member(s) from the given URLs")]
     NoMembers,
 }
@@ -79,7 +79,7 @@ pub(crate) async fn fetch_cluster(
             Err(_) => {}
         }
     }
-    Err(FetchError::NoAnswer)
+    Err(FetchError::NoResponse)
 }
 
 /// Returns the cluster versions that all members except `local` report.
@@ -93,8 +93,8 @@ pub(crate) async fn cluster_versions(
     for member in cluster.members().filter(|member| member.id != local) {
         for address in &member.peer_urls {
             match within(limit, probe.version(address)).await {
-                Ok(answer) => {
-                    versions.extend(answer.cluster);
+                Ok(response) => {
+                    versions.extend(response.cluster);
                     break;
                 }
                 Err(error) => {
@@ -125,10 +125,10 @@ pub(crate) async fn is_downgrading(
 
 async fn within<T>(
     limit: Duration,
-    answer: impl Future<Output = Result<T, ProbeError>>,
+    response: impl Future<Output = Result<T, ProbeError>>,
 ) -> Result<T, ProbeError> {
-    match timeout(limit, answer).await {
-        Ok(answer) => answer,
+    match timeout(limit, response).await {
+        Ok(response) => response,
         Err(_) => Err(format!("no answer within {limit:?}").into()),
     }
 }

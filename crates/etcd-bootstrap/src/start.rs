@@ -45,7 +45,7 @@ pub(crate) async fn new_cluster(
 }
 
 /// Returns all mistakes in an initial cluster that can be found without connecting to other members.
-pub(crate) async fn mistakes(
+pub(crate) async fn errors(
     options: &Options,
     map: &UrlsMap,
     resolver: &impl HostResolver,

@@ -11,7 +11,7 @@ pub(crate) struct Environment {
     /// Flags with the values of their variables, sorted by variable.
     pub(crate) values: Vec<(&'static FlagSpec, String)>,
     pub(crate) notices: Vec<Notice>,
-    pub(crate) mistakes: Vec<String>,
+    pub(crate) errors: Vec<String>,
 }
 
 /// Parses the variables. An empty variable counts as not set.
@@ -42,7 +42,7 @@ impl Environment {
         };
         match value.into_string() {
             Ok(value) => self.values.push((flag, value)),
-            Err(_) => self.mistakes.push(format!("the value of {name} is not valid UTF-8")),
+            Err(_) => self.errors.push(format!("the value of {name} is not valid UTF-8")),
         }
     }
 }

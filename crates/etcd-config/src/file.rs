@@ -17,7 +17,7 @@ use crate::yaml::{self, Node};
 pub(crate) struct File {
     pub(crate) values: Vec<(&'static FlagSpec, Value)>,
     pub(crate) unknown: Vec<String>,
-    pub(crate) mistakes: Vec<String>,
+    pub(crate) errors: Vec<String>,
     /// Probable mistakes with which etcd starts.
     pub(crate) warnings: Vec<String>,
     /// Invalid words that etcd reports only when it validates the whole configuration.
@@ -57,7 +57,7 @@ impl File {
                 _ if key.contains('.') => self.unknown.push(path),
                 (Some(flag), node) => self.take(flag, &path, &node),
                 (None, Node::Mapping(entries)) if is_group(&path) => self.walk(&format!("{path}."), entries),
-                (None, _) if is_group(&path) => self.mistakes.push(format!("invalid {path}")),
+                (None, _) if is_group(&path) => self.errors.push(format!("invalid {path}")),
                 (None, _) => self.unknown.push(path),
             }
         }
@@ -76,15 +76,15 @@ impl File {
             Err((BadValue::Syntax(reason), text)) => {
                 let shown = if flag.secret { "***".to_owned() } else { text };
                 let shown = etcd_membership::Quoted(&shown).to_string();
-                let mistake = match flag.kind {
+                let error = match flag.kind {
                     Kind::Urls => format!("unexpected error setting up {path}: {reason}"),
                     _ => format!("invalid value {shown} for {path}: {reason}"),
                 };
                 // etcd does not check `v2-deprecation` in a file.
                 if flag.is_removed() || flag.name == "v2-deprecation" {
-                    self.warnings.push(format!("{mistake}; it is ignored"));
+                    self.warnings.push(format!("{error}; it is ignored"));
                 } else {
-                    self.mistakes.push(mistake);
+                    self.errors.push(error);
                 }
             }
         }

@@ -61,7 +61,7 @@ pub struct Inspection {
     /// Messages that the server would log.
     pub notices: Vec<Notice>,
     /// All mistakes. etcd would only report the first one.
-    pub mistakes: Vec<String>,
+    pub errors: Vec<String>,
     /// The exit code of the server with these mistakes.
     pub exit_code: u8,
 }
@@ -96,10 +96,10 @@ pub fn inspect_with(
         settings.extend(all.filter(|setting| is_current || setting.source != Source::Default));
     }
     let exit_code = if values.has_bad_arguments { 2 } else { 1 };
-    let Checked { config, notices, mistakes } = finish(values)?;
+    let Checked { config, notices, errors } = finish(values)?;
     show_derived(&config, &mut settings);
-    let exit_code = if mistakes.is_empty() { 0 } else { exit_code };
-    Ok(Some(Inspection { settings, config, notices, mistakes, exit_code }))
+    let exit_code = if errors.is_empty() { 0 } else { exit_code };
+    Ok(Some(Inspection { settings, config, notices, errors, exit_code }))
 }
 
 impl Inspection {

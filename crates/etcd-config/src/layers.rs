@@ -79,7 +79,7 @@ impl Layers {
         values: &[(&'static FlagSpec, String)],
         describe: impl Fn(&FlagSpec, &str, &str) -> String,
     ) -> Vec<String> {
-        let mut mistakes = Vec::new();
+        let mut errors = Vec::new();
         let mut layer = Layer::new(source);
         for (flag, text) in values {
             self.warnings.extend(value::warning(flag, text));
@@ -91,18 +91,18 @@ impl Layers {
                 Err(BadValue::Unknown) => self.late.push((flag.name, text.clone())),
                 Err(BadValue::Syntax(reason)) => {
                     let shown = if flag.secret { "***" } else { text.as_str() };
-                    let mistake = describe(flag, shown, &reason);
+                    let error = describe(flag, shown, &reason);
                     if flag.is_removed() && layer.source != Source::Argument {
-                        self.warnings.push(format!("{mistake}; it is ignored"));
+                        self.warnings.push(format!("{error}; it is ignored"));
                         continue;
                     }
-                    mistakes.push(mistake);
+                    errors.push(error);
                 }
             }
             self.explicit.insert(flag.name);
         }
         self.layers.push(layer);
-        mistakes
+        errors
     }
 
     /// Adds a layer of values from the file on top.
@@ -130,7 +130,7 @@ impl Layers {
 
     /// Moves values from old flag names to the new ones. Returns mistakes and warnings.
     pub(crate) fn rename(&mut self) -> (Vec<String>, Vec<String>) {
-        let (mut mistakes, mut warnings) = (Vec::new(), Vec::new());
+        let (mut errors, mut warnings) = (Vec::new(), Vec::new());
         let mut top = Layer::new(Source::Derived);
         for (old, new) in ALIASES {
             if self.explicit.contains(new) {
@@ -138,7 +138,7 @@ impl Layers {
             }
             let Some(value) = self.take_explicit(old) else { continue };
             if self.explicit.contains(new) {
-                mistakes.push(format!(
+                errors.push(format!(
                     "cannot set --{old} and --{new} at the same time, please use --{new} only"
                 ));
             }
@@ -156,7 +156,7 @@ impl Layers {
             if is_named {
                 let set =
                     gates::parse(&gates).ok().and_then(|gates| gates.get(gate).copied()).unwrap_or_default();
-                mistakes.push(format!(
+                errors.push(format!(
                     "cannot specify both flags: --{old}={value} and --feature-gates={gate}={set} at the same \
                      time, please just use --feature-gates={gate}={set}"
                 ));
@@ -173,7 +173,7 @@ impl Layers {
             }
         }
         self.layers.push(top);
-        (mistakes, warnings)
+        (errors, warnings)
     }
 
     /// Returns the value of a flag and its source.

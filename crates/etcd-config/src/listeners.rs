@@ -14,10 +14,10 @@ impl Config {
     /// # Source
     /// etcd `client/pkg/transport/listener_tls.go`, `server/embed/etcd.go` `configureClientListeners`.
     pub fn check_listeners(&self) -> Result<(), Failure> {
-        let mut mistakes = Vec::new();
+        let mut errors = Vec::new();
         let peer = &self.peer_tls;
         if !peer.auto_tls && peer.cert_file.is_empty() && peer.key_file.is_empty() {
-            mistakes.extend(self.listen_peer_urls.iter().filter(|url| url.scheme().is_tls()).map(|url| {
+            errors.extend(self.listen_peer_urls.iter().filter(|url| url.scheme().is_tls()).map(|url| {
                 format!(
                     "cannot listen on TLS for {}: KeyFile and CertFile are not presented",
                     url.authority()
@@ -27,19 +27,19 @@ impl Config {
         let client = &self.client_tls;
         if !client.auto_tls && client.cert_file.is_empty() && client.key_file.is_empty() {
             let urls = self.listen_client_urls.iter().chain(self.listen_client_http_urls.iter());
-            mistakes.extend(urls.filter(|url| url.scheme().is_tls()).map(|url| {
+            errors.extend(urls.filter(|url| url.scheme().is_tls()).map(|url| {
                 format!("TLS key/cert (--cert-file, --key-file) must be provided for client url {url} with HTTPS scheme")
             }));
             if self.listen_metrics_urls.iter().any(|url| url.scheme().is_tls()) {
-                mistakes.push(
+                errors.push(
                     "client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url"
                         .to_owned(),
                 );
             }
         }
-        if mistakes.is_empty() {
+        if errors.is_empty() {
             return Ok(());
         }
-        Err(Failure { mistakes, exit_code: 1, usage: false })
+        Err(Failure { errors, exit_code: 1, usage: false })
     }
 }

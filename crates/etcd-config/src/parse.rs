@@ -33,7 +33,7 @@ pub enum Invocation {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     /// All mistakes, never empty. The first one is the one that etcd would report.
-    pub mistakes: Vec<String>,
+    pub errors: Vec<String>,
     /// The exit code of the process: 2 if the arguments cannot be parsed, otherwise 1.
     pub exit_code: u8,
     /// Whether to print [`help::USAGE`] after the mistakes.
@@ -41,19 +41,19 @@ pub struct Failure {
 }
 
 impl Failure {
-    fn usage(mistakes: Vec<String>) -> Self {
-        Self { mistakes, exit_code: 2, usage: true }
+    fn usage(errors: Vec<String>) -> Self {
+        Self { errors, exit_code: 2, usage: true }
     }
 
-    fn plain(mistakes: Vec<String>) -> Self {
-        Self { mistakes, exit_code: 1, usage: false }
+    fn plain(errors: Vec<String>) -> Self {
+        Self { errors, exit_code: 1, usage: false }
     }
 }
 
 impl fmt::Display for Failure {
     /// Writes one mistake per line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.mistakes.join("\n"))
+        f.write_str(&self.errors.join("\n"))
     }
 }
 
@@ -86,9 +86,9 @@ pub fn parse_with(
     match gather(argv, env, read_file, false)? {
         Gathered::Answer(invocation) => Ok(invocation),
         Gathered::Values(values) => {
-            let Checked { config, notices, mistakes } = finish(values)?;
-            if !mistakes.is_empty() {
-                return Err(Failure::plain(mistakes));
+            let Checked { config, notices, errors } = finish(values)?;
+            if !errors.is_empty() {
+                return Err(Failure::plain(errors));
             }
             Ok(Invocation::Run(config, notices))
         }
@@ -106,7 +106,7 @@ pub(crate) enum Gathered {
 /// Values that were only checked separately.
 pub(crate) struct Values {
     pub(crate) layers: Layers,
-    mistakes: Vec<String>,
+    errors: Vec<String>,
     notices: Vec<Notice>,
     from_file: bool,
     /// Whether arguments have invalid values. The exit code is different then.
@@ -121,7 +121,7 @@ pub(crate) fn gather(
     read_file: impl FnOnce(&Path) -> io::Result<String>,
     goes_on: bool,
 ) -> Result<Gathered, Failure> {
-    let line = argv::parse(argv.into_iter()).map_err(|mistake| Failure::usage(vec![mistake]))?;
+    let line = argv::parse(argv.into_iter()).map_err(|error| Failure::usage(vec![error]))?;
     let mut layers = Layers::new();
     let bad_arguments = layers.push_texts(Source::Argument, &line.values, describe_argument);
     if !bad_arguments.is_empty() && !goes_on {
@@ -142,7 +142,7 @@ pub(crate) fn gather(
         None => from_environment(&line, environment, layers),
     };
     values.has_bad_arguments = !bad_arguments.is_empty();
-    values.mistakes.splice(..0, bad_arguments);
+    values.errors.splice(..0, bad_arguments);
     Ok(Gathered::Values(values))
 }
 
@@ -160,14 +160,14 @@ fn from_file(path: &str, read_file: impl FnOnce(&Path) -> io::Result<String>) ->
     layers.warnings = file.warnings;
     layers.late = file.late.into_iter().map(|(flag, text)| (flag.name, text)).collect();
     layers.explicit.extend(layers.late.iter().map(|(name, _)| *name));
-    Ok(Values { layers, mistakes: file.mistakes, notices, from_file: true, has_bad_arguments: false })
+    Ok(Values { layers, errors: file.errors, notices, from_file: true, has_bad_arguments: false })
 }
 
 fn from_environment(line: &CommandLine, environment: Environment, arguments: Layers) -> Values {
     let conflicts = environment.values.iter().filter(|(flag, _)| arguments.explicit.contains(flag.name));
-    let mut mistakes: Vec<String> =
+    let mut errors: Vec<String> =
         conflicts.filter_map(|(flag, _)| flag.variable()).map(describe_conflict).collect();
-    mistakes.extend(environment.mistakes);
+    errors.extend(environment.errors);
     let used = environment.values.iter().filter_map(|(flag, value)| {
         let value = if flag.secret { "***" } else { value };
         Some(Notice::VariableUsed { name: flag.variable()?, value: value.to_owned() })
@@ -175,35 +175,35 @@ fn from_environment(line: &CommandLine, environment: Environment, arguments: Lay
     let notices = used.chain(environment.notices).collect();
     let mut layers = Layers::new();
     layers.warnings.clone_from(&line.warnings);
-    mistakes.extend(layers.push_texts(Source::Variable, &environment.values, describe_variable));
+    errors.extend(layers.push_texts(Source::Variable, &environment.values, describe_variable));
     // Parsed again, because arguments override the environment. Their mistakes were reported before.
     layers.push_texts(Source::Argument, &line.values, describe_argument);
-    Values { layers, mistakes, notices, from_file: false, has_bad_arguments: false }
+    Values { layers, errors, notices, from_file: false, has_bad_arguments: false }
 }
 
 /// A checked configuration. It can only be used if there are no mistakes.
 pub(crate) struct Checked {
     pub(crate) config: Box<Config>,
     pub(crate) notices: Vec<Notice>,
-    pub(crate) mistakes: Vec<String>,
+    pub(crate) errors: Vec<String>,
 }
 
 /// Combines all values and checks them together.
 pub(crate) fn finish(values: Values) -> Result<Checked, Failure> {
-    let Values { mut layers, mut mistakes, mut notices, from_file, .. } = values;
+    let Values { mut layers, mut errors, mut notices, from_file, .. } = values;
     support::ignore_removed(&mut layers);
     let (conflicts, renamed) = layers.rename();
     notices.extend(layers.warnings.drain(..).map(Notice::Warning));
-    mistakes.extend(conflicts);
+    errors.extend(conflicts);
     let mut config = layers.extract().map_err(|error| Failure::plain(vec![error.to_string()]))?;
     derive::before_rules(&mut config, from_file);
-    mistakes.extend(rules::check(&config, layers.late()));
+    errors.extend(rules::check(&config, layers.late()));
     let late = |flag: &str| layers.late().iter().any(|(name, _)| *name == flag);
-    mistakes.extend(support::unsupported(&config, |flag| layers.differs(flag) && !late(flag)));
+    errors.extend(support::unsupported(&config, |flag| layers.differs(flag) && !late(flag)));
     let without_effect = support::without_effect(|flag| config.is_set(flag), |flag| layers.differs(flag));
     notices.extend(renamed.into_iter().chain(without_effect).map(Notice::Warning));
     notices.extend(derive::after_rules(&mut config));
-    Ok(Checked { config: Box::new(config), notices, mistakes })
+    Ok(Checked { config: Box::new(config), notices, errors })
 }
 
 /// Returns the path of the configuration file, from the arguments or from the environment.

@@ -107,7 +107,7 @@ impl<W> ReadBarrier<W> {
     }
 
     /// Handles an answer from the core.
-    pub fn answer(&mut self, state: ReadState) {
+    pub fn respond(&mut self, state: ReadState) {
         if let Some(open) = self.open.take_if(|open| open.contexts.contains(&state.context)) {
             // An older answer may have a higher index than a newer one. Readers are released in the order of
             // the answers, so the index must not decrease.

@@ -144,7 +144,7 @@ impl Database {
     pub fn applied(&self) -> Result<u64, CopyError> {
         match &self.file {
             Opened::Go(file, _) => Ok(file.get_number(Bucket::META, CONSISTENT_INDEX)?.unwrap_or_default()),
-            Opened::Rust(snapshot, _) => Ok(snapshot.mark()),
+            Opened::Rust(snapshot, _) => Ok(snapshot.consistent_index()),
         }
     }
 

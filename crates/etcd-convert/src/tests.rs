@@ -113,7 +113,7 @@ impl Stopped {
 
     /// Checks that the conversion is refused, and that no file changes. Returns the error.
     #[track_caller]
-    fn refusal(&self) -> ConvertError {
+    fn rejection(&self) -> ConvertError {
         let before = tree(self.root.path());
         let error = self.conversion(Kind::Rust).prepare().err().expect("it is refused");
         assert!(before == tree(self.root.path()), "{error}");
@@ -172,7 +172,7 @@ fn the_original_is_kept_unchanged_and_cannot_be_started() {
     assert!(is_refused(Location::new(&stopped.location.root, Some(&kept.join("wal")))));
     fs::remove_dir_all(&member).unwrap();
     fs::rename(&kept, &member).unwrap();
-    assert!(matches!(stopped.refusal(), ConvertError::Outdated { .. }));
+    assert!(matches!(stopped.rejection(), ConvertError::Outdated { .. }));
 }
 
 #[test]
@@ -229,7 +229,7 @@ fn there_is_nothing_to_convert_without_a_database() {
 fn only_a_database_without_entries_needs_no_log() {
     let stopped = Stopped::new();
     fs::remove_dir_all(&stopped.location.wal).unwrap();
-    assert!(matches!(stopped.refusal(), ConvertError::NoLog { .. }));
+    assert!(matches!(stopped.rejection(), ConvertError::NoLog { .. }));
     Kind::Go.write(Content::new(NoRows), 0, &stopped.location.database).unwrap();
     stopped.convert(Kind::Rust);
     assert_eq!(stopped.location.kind().unwrap(), Some(Kind::Rust));
@@ -239,7 +239,7 @@ fn only_a_database_without_entries_needs_no_log() {
 fn a_database_that_was_being_installed_is_the_one_to_convert() {
     let stopped = Stopped::new();
     let old = Stopped::with(HARD_STATE, |content| content.put_number(CONSISTENT_INDEX, 2));
-    assert!(matches!(old.refusal(), ConvertError::Gap { applied: 2 }));
+    assert!(matches!(old.rejection(), ConvertError::Gap { applied: 2 }));
     let received = old.location.snap.join(format!("{:016x}.snap.db", APPLIED - 1));
     fs::copy(&stopped.location.database, received).unwrap();
     old.convert(Kind::Rust);
@@ -248,18 +248,18 @@ fn a_database_that_was_being_installed_is_the_one_to_convert() {
 
 #[test]
 fn old_outdated_and_locked_members_are_refused() {
-    let refusal = |change: fn(&mut Content)| Stopped::with(HARD_STATE, change).refusal();
-    assert!(matches!(refusal(|content| content.delete(Bucket::META, TERM_KEY)), ConvertError::TooOld));
-    assert!(matches!(refusal(|content| content.put(version("3.4.0"))), ConvertError::TooOld));
-    assert!(matches!(refusal(|content| content.put(version("3.8.0"))), ConvertError::TooNew(_)));
-    let error = refusal(|content| content.put(records::member(&member(2))));
+    let rejection = |change: fn(&mut Content)| Stopped::with(HARD_STATE, change).rejection();
+    assert!(matches!(rejection(|content| content.delete(Bucket::META, TERM_KEY)), ConvertError::TooOld));
+    assert!(matches!(rejection(|content| content.put(version("3.4.0"))), ConvertError::TooOld));
+    assert!(matches!(rejection(|content| content.put(version("3.8.0"))), ConvertError::TooNew(_)));
+    let error = rejection(|content| content.put(records::member(&member(2))));
     assert!(matches!(error, ConvertError::Copy(CopyError::StaleMember { .. })), "{error}");
 
     let stopped = Stopped::new();
     for path in [&stopped.location.database, &stopped.location.root] {
         let file = File::open(path).unwrap();
         file.lock().unwrap();
-        assert!(matches!(stopped.refusal(), ConvertError::Locked { .. }));
+        assert!(matches!(stopped.rejection(), ConvertError::Locked { .. }));
     }
 }
 

@@ -9,6 +9,6 @@ use http::HeaderMap;
 use crate::page;
 use crate::service::{Shared, html};
 
-pub(crate) async fn answer(State(shared): State<Arc<Shared>>, headers: HeaderMap) -> Response {
+pub(crate) async fn handle(State(shared): State<Arc<Shared>>, headers: HeaderMap) -> Response {
     html(page::home(&shared.base_url(&headers), shared.options.max_size))
 }

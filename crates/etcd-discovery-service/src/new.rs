@@ -17,7 +17,7 @@ use crate::token::Token;
 /// The default size of a cluster.
 const DEFAULT_SIZE: usize = 3;
 
-pub(crate) async fn answer(
+pub(crate) async fn handle(
     State(shared): State<Arc<Shared>>,
     ConnectInfo(remote): ConnectInfo<SocketAddr>,
     RawQuery(query): RawQuery,

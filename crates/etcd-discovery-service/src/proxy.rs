@@ -169,12 +169,12 @@ async fn register(shared: &Shared, token: &Token, member: &str, query: &str, bod
     }
     let key = format!("{}/{member}", registry::key(token));
     let form = form.iter().map(|(name, value)| (name.as_str(), value.clone())).collect();
-    let answer = shared.storage.ask(&Request::put(&key, form)).await;
-    if answer.as_ref().is_ok_and(|answer| answer.status == StatusCode::CREATED) {
+    let response = shared.storage.ask(&Request::put(&key, form)).await;
+    if response.as_ref().is_ok_and(|response| response.status == StatusCode::CREATED) {
         shared.metrics.registrations.inc();
         note_time(shared, token, member).await;
     }
-    answered(shared, answer)
+    answered(shared, response)
 }
 
 /// Stores the time of the registration. Only the page uses it.
@@ -198,9 +198,9 @@ fn fields(text: &[u8], wanted: &[&str]) -> Vec<(String, String)> {
     found
 }
 
-fn answered(shared: &Shared, answer: Result<crate::storage::Answer, StorageError>) -> Response {
-    match answer {
-        Ok(answer) => passed_on(answer.status, &answer.headers, answer.body.into()),
+fn answered(shared: &Shared, response: Result<crate::storage::Reply, StorageError>) -> Response {
+    match response {
+        Ok(response) => passed_on(response.status, &response.headers, response.body.into()),
         Err(error) => unavailable(shared, &error),
     }
 }

@@ -56,7 +56,7 @@ pub(crate) struct Registered {
 
 /// The needed parts of a response of `/v2/keys`.
 #[derive(Debug, Deserialize)]
-struct Answer {
+struct Reply {
     node: Node,
 }
 
@@ -75,9 +75,9 @@ impl Registry {
     /// Reads a token. Returns `None` if it does not exist.
     pub(crate) async fn read(storage: &Storage, token: &Token) -> Result<Option<Self>, StorageError> {
         let Some(size) = size(storage, token).await? else { return Ok(None) };
-        let answer = storage.ask(&Request::get(&key(token))).await?;
-        let Some(listed) = parse(&answer.body) else { return Ok(None) };
-        let index = answer.headers.get("x-etcd-index").and_then(|index| index.to_str().ok()?.parse().ok());
+        let response = storage.ask(&Request::get(&key(token))).await?;
+        let Some(listed) = parse(&response.body) else { return Ok(None) };
+        let index = response.headers.get("x-etcd-index").and_then(|index| index.to_str().ok()?.parse().ok());
         let mut nodes = listed.nodes;
         nodes.retain(|node| !node.dir);
         nodes.sort_by_key(|node| node.created_index);
@@ -95,14 +95,14 @@ impl Registry {
 
 /// Returns the size of the cluster, or `None` if the token does not exist.
 pub(crate) async fn size(storage: &Storage, token: &Token) -> Result<Option<usize>, StorageError> {
-    let answer = storage.ask(&Request::get(&size_key(token))).await?;
-    Ok(parse(&answer.body).and_then(|node| node.value.parse().ok()))
+    let response = storage.ask(&Request::get(&size_key(token))).await?;
+    Ok(parse(&response.body).and_then(|node| node.value.parse().ok()))
 }
 
 /// Returns the number of registered members.
 pub(crate) async fn count(storage: &Storage, token: &Token) -> Result<usize, StorageError> {
-    let answer = storage.ask(&Request::get(&key(token))).await?;
-    Ok(parse(&answer.body).map_or(0, |node| node.nodes.len()))
+    let response = storage.ask(&Request::get(&key(token))).await?;
+    Ok(parse(&response.body).map_or(0, |node| node.nodes.len()))
 }
 
 impl Registered {
@@ -123,7 +123,7 @@ impl Registered {
 }
 
 fn parse(body: &[u8]) -> Option<Node> {
-    serde_json::from_slice::<Answer>(body).ok().map(|answer| answer.node)
+    serde_json::from_slice::<Reply>(body).ok().map(|response| response.node)
 }
 
 fn name_of(key: &str) -> &str {

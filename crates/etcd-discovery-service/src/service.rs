@@ -97,8 +97,8 @@ impl Service {
     pub fn router(&self) -> Router {
         let limited = middleware::from_fn_with_state(Arc::clone(&self.0), limit);
         Router::new()
-            .route("/", get(home::answer))
-            .route("/new", get(new::answer))
+            .route("/", get(home::handle))
+            .route("/new", get(new::handle))
             .route("/assets/page.css", get(assets::css))
             .route("/assets/page.js", get(assets::js))
             .route("/{token}", any(proxy::token))
@@ -167,11 +167,11 @@ async fn health(State(shared): State<Arc<Shared>>) -> Response {
     let read = Ask::get(registry::REGISTRY).query("quorum", "true");
     match shared.storage.ask(&read).await {
         // Before the first token, the directory does not exist.
-        Ok(answer) if answer.status.is_success() || answer.status == StatusCode::NOT_FOUND => {
+        Ok(response) if response.status.is_success() || response.status == StatusCode::NOT_FOUND => {
             "OK".into_response()
         }
-        Ok(answer) => {
-            let text = format!("the storage responds with status {}\n", answer.status.as_u16());
+        Ok(response) => {
+            let text = format!("the storage responds with status {}\n", response.status.as_u16());
             (StatusCode::SERVICE_UNAVAILABLE, text).into_response()
         }
         Err(error) => (StatusCode::SERVICE_UNAVAILABLE, format!("{error}\n")).into_response(),

@@ -14,7 +14,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The maximum size of a response that is read completely.
-const MAX_ANSWER: usize = 4 << 20;
+const MAX_RESPONSE: usize = 4 << 20;
 
 /// The error of a request to the storage.
 #[derive(Debug, thiserror::Error)]
@@ -54,7 +54,7 @@ pub struct Storage {
 
 /// A complete response.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct Reply {
     pub(crate) status: http::StatusCode,
     pub(crate) headers: http::HeaderMap,
     pub(crate) body: Vec<u8>,
@@ -131,17 +131,17 @@ impl Storage {
     }
 
     /// Sends a request and reads the complete response.
-    pub(crate) async fn ask(&self, request: &Request<'_>) -> Result<Answer, StorageError> {
+    pub(crate) async fn ask(&self, request: &Request<'_>) -> Result<Reply, StorageError> {
         let mut response = self.send(request, Some(TIMEOUT)).await?;
         let (status, headers) = (response.status(), response.headers().clone());
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(StorageError::Unreachable)? {
-            if body.len() + chunk.len() > MAX_ANSWER {
+            if body.len() + chunk.len() > MAX_RESPONSE {
                 return Err(StorageError::TooLarge);
             }
             body.extend_from_slice(&chunk);
         }
-        Ok(Answer { status, headers, body })
+        Ok(Reply { status, headers, body })
     }
 
     /// Sends a request. The body of the response is not read yet. A write is only repeated at the next

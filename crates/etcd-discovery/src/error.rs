@@ -27,12 +27,12 @@ pub enum DiscoveryError {
         reason: String,
     },
     /// The number of members is not set.
-    #[error("{}", answer.as_deref().unwrap_or("discovery: size key not found"))]
+    #[error("{}", response.as_deref().unwrap_or("discovery: size key not found"))]
     SizeMissing {
         /// The URL or key below which the size must be set.
         config: String,
         /// The message of the service, if there is one.
-        answer: Option<String>,
+        response: Option<String>,
     },
     /// The size is not a positive number.
     #[error("discovery: size key is bad ({} is not a number of members)", Quoted(value))]

@@ -14,22 +14,22 @@ use crate::{v2, v3};
 const MAX_TEXT: usize = 1 << 10;
 
 /// Handles any body as the answer of a v2 service, as success and as failure.
-pub fn v2_answer(data: &[u8]) {
+pub fn v2_response(data: &[u8]) {
     for status in [200, 404] {
-        let (size, entries) = v2::fuzz_answer(status, data);
-        check_answer(size, entries);
+        let (size, entries) = v2::fuzz_response(status, data);
+        check_response(size, entries);
     }
 }
 
 /// Handles any message as the answer of a v3 service.
-pub fn v3_answer(data: &[u8]) {
-    let Ok(answer) = RangeResponse::decode(data) else { return };
-    let (size, entries) = v3::fuzz_answer(&answer);
-    check_answer(size, Ok(entries));
+pub fn v3_response(data: &[u8]) {
+    let Ok(response) = RangeResponse::decode(data) else { return };
+    let (size, entries) = v3::fuzz_response(&response);
+    check_response(size, Ok(entries));
 }
 
 /// Continues with the parsed answer like a member that finds itself in it, at each possible position.
-fn check_answer(size: Result<usize, Failure>, entries: Result<Vec<Entry>, Failure>) {
+fn check_response(size: Result<usize, Failure>, entries: Result<Vec<Entry>, Failure>) {
     match size {
         Ok(size) => assert!(size > 0, "a cluster without members"),
         Err(failure) => check_text(failure),

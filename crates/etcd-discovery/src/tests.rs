@@ -207,7 +207,7 @@ fn texts_from_outside_are_one_short_line() {
 #[test]
 fn an_error_of_the_service_is_one_short_line() {
     let body = |message: &str| format!(r#"{{"errorCode":100,"message":"{message}","cause":"/t","index":7}}"#);
-    let said = |message: &str| match crate::v2::fuzz_answer(404, body(message).as_bytes()).0 {
+    let said = |message: &str| match crate::v2::fuzz_response(404, body(message).as_bytes()).0 {
         Err(Failure::Permanent(error)) => error.to_string(),
         other => panic!("{other:?}"),
     };

@@ -24,7 +24,7 @@ use crate::settings::{self, RESPONDING, Unknown};
 const MAX_BODY: u64 = 64 << 10;
 
 /// A status and a body.
-type Answer = (u16, String);
+type Reply = (u16, String);
 
 /// Listens on `address`, and serves it on a thread of its own until the process ends. Returns the address with
 /// the port that was chosen.
@@ -53,7 +53,7 @@ fn respond(mut request: Request) {
     let _ = request.respond(Response::from_string(text).with_status_code(status));
 }
 
-fn get(name: &str) -> Answer {
+fn get(name: &str) -> Reply {
     if name.is_empty() {
         return (200, list());
     }
@@ -78,7 +78,7 @@ fn list() -> String {
     lines.concat()
 }
 
-fn put(name: &str, body: &str) -> Answer {
+fn put(name: &str, body: &str) -> Reply {
     let is_list = name.eq_ignore_ascii_case("failpoints");
     match if is_list { settings::set_all(body) } else { settings::set(name, body) } {
         Ok(()) => (204, String::new()),
@@ -86,7 +86,7 @@ fn put(name: &str, body: &str) -> Answer {
     }
 }
 
-fn delete(name: &str) -> Answer {
+fn delete(name: &str) -> Reply {
     match settings::clear(name) {
         Ok(true) => (204, String::new()),
         Ok(false) => (400, format!("failpoint {name} is not set\n")),

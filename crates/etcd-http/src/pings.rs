@@ -40,7 +40,7 @@ struct PingState {
     received: FrameTracker,
     sent: FrameTracker,
     /// Whether a part of a response was sent since the last ping.
-    has_answered: bool,
+    has_responded: bool,
     /// The latest call of the client.
     last_stream: u32,
     goaway: Option<GoAway>,
@@ -56,7 +56,7 @@ impl PingLimiter {
                 calls,
                 received: FrameTracker::new(PREFACE.len()),
                 sent: FrameTracker::new(0),
-                has_answered: false,
+                has_responded: false,
                 last_stream: 0,
                 goaway: None,
             })
@@ -84,19 +84,19 @@ impl PingState {
         });
         self.last_stream = last_stream;
         let is_too_many = |_| {
-            let has_answered = std::mem::take(&mut self.has_answered);
+            let has_responded = std::mem::take(&mut self.has_responded);
             let has_calls = self.has_calls();
-            self.rule.is_too_many(Instant::now(), has_calls, has_answered)
+            self.rule.is_too_many(Instant::now(), has_calls, has_responded)
         };
         (0..pings).any(is_too_many)
     }
 
     /// Parses the first `count` bytes of `slices`, which were sent.
     fn send(&mut self, slices: &[IoSlice<'_>], mut count: usize) {
-        let has_answered = &mut self.has_answered;
+        let has_responded = &mut self.has_responded;
         for slice in slices {
             let sent = &slice[..slice.len().min(count)];
-            self.sent.advance(sent, |header| *has_answered |= matches!(header.kind, DATA | HEADERS));
+            self.sent.advance(sent, |header| *has_responded |= matches!(header.kind, DATA | HEADERS));
             count -= sent.len();
         }
     }

@@ -22,7 +22,7 @@ pub trait Service: Clone + Send + Sync + 'static {
         + 'static;
 
     /// Handles a request from `client`.
-    fn answer(
+    fn handle(
         &self,
         request: Request<Incoming>,
         client: &Client,
@@ -37,7 +37,7 @@ pub struct Routes(pub Router);
 impl Service for Routes {
     type Body = axum::body::Body;
 
-    fn answer(
+    fn handle(
         &self,
         mut request: Request<Incoming>,
         client: &Client,
@@ -45,9 +45,9 @@ impl Service for Routes {
         if let Remote::Tcp(address) = client.remote {
             request.extensions_mut().insert(ConnectInfo(address));
         }
-        self.0.clone().oneshot(request).map(|answer: Result<_, Infallible>| {
-            let Ok(answer) = answer;
-            answer
+        self.0.clone().oneshot(request).map(|response: Result<_, Infallible>| {
+            let Ok(response) = response;
+            response
         })
     }
 }

@@ -19,16 +19,16 @@ fn main() -> Result<(), Box<dyn Error>> {
     let key = |number: u64| format!("/registry/pods/ns-{:03}/pod-{number:08}", number % 997);
     let value = "x".repeat(256);
 
-    let mut mark = 0;
+    let mut consistent_index = 0;
     for round in ["put (new keys)", "put (known keys)"] {
         let started = Clock::start();
         for number in 0..keys {
-            mark += 1;
+            consistent_index += 1;
             // Visits all numbers in a seemingly random order.
             let number = number.wrapping_mul(7_919) % keys;
             let request =
                 PutRequest { key: key(number).into(), value: value.clone().into(), ..PutRequest::default() };
-            let mut txn = writer.begin(mark);
+            let mut txn = writer.begin(consistent_index);
             txn.put(&request)?;
             txn.commit()?;
         }
@@ -68,7 +68,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let (store, mut writer) = Store::open(open()?, Options::default())?;
     report("restart, per row", keys * 2, started)?;
     let started = Clock::start();
-    let mut txn = writer.begin(mark + 1);
+    let mut txn = writer.begin(consistent_index + 1);
     let compaction = txn.compact(store.revision())?;
     txn.commit()?;
     compaction.wait(Duration::from_secs(600));

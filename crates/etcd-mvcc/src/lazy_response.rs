@@ -23,7 +23,7 @@ use crate::{Budget, RangeError, Store};
 /// Read it after the transaction has committed. Most responses have nothing to read and are already complete.
 /// Compactions wait for the others, like for a [`crate::RangeReader`].
 pub struct LazyResponse<T> {
-    answer: T,
+    reply: T,
     fill: Fill<T>,
     reads: Option<Box<Reads>>,
 }
@@ -51,10 +51,10 @@ impl<T: Default> LazyResponse<T> {
     /// new budget continues at the same position.
     pub fn read(&mut self, budget: &mut Budget<'_>) -> Result<T, RangeError> {
         if let Some(reads) = &mut self.reads {
-            reads.read(&mut self.answer, self.fill, budget)?;
+            reads.read(&mut self.reply, self.fill, budget)?;
         }
         self.reads = None;
-        Ok(std::mem::take(&mut self.answer))
+        Ok(std::mem::take(&mut self.reply))
     }
 }
 
@@ -66,11 +66,11 @@ impl<T> LazyResponse<T> {
 }
 
 impl Reads {
-    fn read<T>(&mut self, answer: &mut T, fill: Fill<T>, budget: &mut Budget<'_>) -> Result<(), RangeError> {
+    fn read<T>(&mut self, reply: &mut T, fill: Fill<T>, budget: &mut Budget<'_>) -> Result<(), RangeError> {
         let view = View::new(self.store.inner(), self.pinned, &[]);
         let left = &mut self.left;
         let mut operation = 0;
-        fill(answer, &mut || {
+        fill(reply, &mut || {
             operation += 1;
             let Some(read) = left.front().filter(|read| read.operation == operation) else { return Ok(None) };
             let found = view.range_at(&read.request, read.at, budget)?;
@@ -89,7 +89,7 @@ impl Drop for Reads {
 impl<T: fmt::Debug> fmt::Debug for LazyResponse<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let left = self.reads.as_ref().map_or(0, |reads| reads.left.len());
-        f.debug_struct("LazyResponse").field("answer", &self.answer).field("left", &left).finish()
+        f.debug_struct("LazyResponse").field("answer", &self.reply).field("left", &left).finish()
     }
 }
 
@@ -113,14 +113,14 @@ impl PendingReads {
 
     /// Combines the response with its missing ranges. There must be no new compaction since the first range
     /// was added.
-    pub(crate) fn finish<T>(self, answer: T, fill: Fill<T>, store: &Store) -> LazyResponse<T> {
+    pub(crate) fn finish<T>(self, reply: T, fill: Fill<T>, store: &Store) -> LazyResponse<T> {
         let pinned = self.reads.iter().map(|read| read.at.last_complete()).min();
         let reads = pinned.map(|pinned| {
             // The pin is released when the reads are dropped.
             std::mem::forget(store.inner().pins.pin(pinned));
             Box::new(Reads { store: store.clone(), pinned, left: self.reads })
         });
-        LazyResponse { answer, fill, reads }
+        LazyResponse { reply, fill, reads }
     }
 }
 
@@ -155,25 +155,25 @@ pub(crate) type Fill<T> = fn(&mut T, &mut NextRange<'_>) -> Result<(), RangeErro
 /// Reads the range of the next operation. Returns `None` if it has none or was already read.
 pub(crate) type NextRange<'a> = dyn FnMut() -> Result<Option<RangeResponse>, RangeError> + 'a;
 
-pub(crate) fn fill_put(answer: &mut PutResponse, next: &mut NextRange<'_>) -> Result<(), RangeError> {
+pub(crate) fn fill_put(reply: &mut PutResponse, next: &mut NextRange<'_>) -> Result<(), RangeError> {
     if let Some(mut found) = next()? {
-        answer.prev_kv = found.kvs.pop();
+        reply.prev_kv = found.kvs.pop();
     }
     Ok(())
 }
 
 pub(crate) fn fill_delete(
-    answer: &mut DeleteRangeResponse,
+    reply: &mut DeleteRangeResponse,
     next: &mut NextRange<'_>,
 ) -> Result<(), RangeError> {
     if let Some(found) = next()? {
-        answer.prev_kvs = found.kvs;
+        reply.prev_kvs = found.kvs;
     }
     Ok(())
 }
 
-pub(crate) fn fill_txn(answer: &mut TxnResponse, next: &mut NextRange<'_>) -> Result<(), RangeError> {
-    for response in answer.responses.iter_mut().filter_map(|op| op.response.as_mut()) {
+pub(crate) fn fill_txn(reply: &mut TxnResponse, next: &mut NextRange<'_>) -> Result<(), RangeError> {
+    for response in reply.responses.iter_mut().filter_map(|op| op.response.as_mut()) {
         match response {
             Response::ResponseRange(range) => {
                 if let Some(found) = next()? {

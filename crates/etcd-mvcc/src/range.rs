@@ -27,8 +27,8 @@ impl View<'_> {
         budget: &mut Budget<'_>,
     ) -> Result<RangeResponse, RangeError> {
         let at = Revision::end_of(self.check(request.revision)?);
-        let answer = self.range_at(request, at, budget)?;
-        Ok(RangeResponse { header: Some(header(self.revision)), ..answer })
+        let reply = self.range_at(request, at, budget)?;
+        Ok(RangeResponse { header: Some(header(self.revision)), ..reply })
     }
 
     /// Like [`View::range`], but rows are only decoded if the request needs it.

@@ -38,7 +38,7 @@ struct Fixture {
     storage: Storage,
     store: Store,
     writer: Writer,
-    mark: u64,
+    consistent_index: u64,
 }
 
 impl Fixture {
@@ -46,22 +46,22 @@ impl Fixture {
         let dir = tempfile::tempdir().unwrap();
         let storage = storage(&dir.path().join("db"));
         let (store, writer) = Store::open(storage.clone(), options()).unwrap();
-        Self { dir, storage, store, writer, mark: 0 }
+        Self { dir, storage, store, writer, consistent_index: 0 }
     }
 
     /// Simulates a restart of the process.
     fn reopen(self) -> Self {
-        let Self { dir, storage: old, store, writer, mark } = self;
+        let Self { dir, storage: old, store, writer, consistent_index } = self;
         drop((store, writer));
         old.close().unwrap();
         let storage = storage(&dir.path().join("db"));
         let (store, writer) = Store::open(storage.clone(), options()).unwrap();
-        Self { dir, storage, store, writer, mark }
+        Self { dir, storage, store, writer, consistent_index }
     }
 
     fn begin(&mut self) -> crate::WriteTxn<'_> {
-        self.mark += 1;
-        self.writer.begin(self.mark)
+        self.consistent_index += 1;
+        self.writer.begin(self.consistent_index)
     }
 
     fn put(&mut self, key: &str, value: &str) -> Committed {

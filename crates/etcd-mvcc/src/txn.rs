@@ -54,7 +54,7 @@ impl Store {
                 WriteError::KeyNotFound | WriteError::LeaseNotFound => panic!("{NO_CHANGES}"),
             })?;
             let mut pending_reads = PendingReads::default();
-            let mut answer = run(request, &mut path.into_iter(), &mut |operation| match operation {
+            let mut response = run(request, &mut path.into_iter(), &mut |operation| match operation {
                 Request::RequestRange(range) => {
                     pending_reads.next_operation();
                     pending_reads.read(range.clone(), Revision::end_of(view.check(range.revision)?));
@@ -66,8 +66,8 @@ impl Store {
                 }
                 _ => panic!("{NO_CHANGES}"),
             })?;
-            answer.header = Some(header(view.revision));
-            Ok(pending_reads.finish(answer, fill_txn, self))
+            response.header = Some(header(view.revision));
+            Ok(pending_reads.finish(response, fill_txn, self))
         })
     }
 
@@ -88,7 +88,7 @@ impl Store {
     }
 
     /// Checks whether a transaction would stay within its limits if it ran now. `compares` is the limit for
-    /// its compares, and `answer` for the rows that it returns or rewrites. This does not consider the
+    /// its compares, and `response` for the rows that it returns or rewrites. This does not consider the
     /// transaction's own changes.
     ///
     /// # Errors
@@ -98,14 +98,14 @@ impl Store {
         &self,
         request: &TxnRequest,
         compares: &mut Budget<'_>,
-        answer: &mut Budget<'_>,
+        response: &mut Budget<'_>,
     ) -> Result<(), RangeError> {
         self.read(&all_keys(), |view| {
             let mut path = Path::new();
             decide(request, &mut path, &mut |compare| holds(view, compare, compares))?;
             visit(request, &mut path.into_iter(), &mut |operation| {
                 let Some(range) = range_to_read(operation) else { return Ok(()) };
-                match view.range(&range, answer) {
+                match view.range(&range, response) {
                     // The transaction will fail with this error.
                     Err(error) if error.is_deterministic() => Ok(()),
                     read => read.map(drop),

@@ -70,13 +70,13 @@ impl Writer {
         &self.store
     }
 
-    /// Starts the transaction of the log entry with the index `mark`, which is stored together with the
+    /// Starts the transaction of the log entry with the index `consistent_index`, which is stored together with the
     /// changes.
-    pub fn begin(&mut self, mark: u64) -> WriteTxn<'_> {
+    pub fn begin(&mut self, consistent_index: u64) -> WriteTxn<'_> {
         WriteTxn {
             store: &self.store,
             inner: self.store.inner(),
-            batch: Batch::new(mark),
+            batch: Batch::new(consistent_index),
             events: Vec::new(),
             deleted_ranges: DeletedRanges::default(),
             compaction: None,
@@ -93,15 +93,15 @@ impl WriteTxn<'_> {
     /// Nothing changes then.
     pub fn put(&mut self, request: &PutRequest) -> Result<LazyResponse<PutResponse>, WriteError> {
         let mut pending_reads = PendingReads::default();
-        let answer = self.run_put(request, &mut pending_reads)?;
-        Ok(pending_reads.finish(answer, fill_put, self.store))
+        let response = self.run_put(request, &mut pending_reads)?;
+        Ok(pending_reads.finish(response, fill_put, self.store))
     }
 
     /// Deletes the keys of a range. The response contains their number.
     pub fn delete_range(&mut self, request: &DeleteRangeRequest) -> LazyResponse<DeleteRangeResponse> {
         let mut pending_reads = PendingReads::default();
-        let answer = self.run_delete_range(request, &mut pending_reads);
-        pending_reads.finish(answer, fill_delete, self.store)
+        let response = self.run_delete_range(request, &mut pending_reads);
+        pending_reads.finish(response, fill_delete, self.store)
     }
 
     /// Runs a transaction. It evaluates all compares and checks all operations before the first operation
@@ -127,13 +127,13 @@ impl WriteTxn<'_> {
         txn::check(&view, request, &path, has_lease)?;
         let (events, ops) = (self.events.len(), self.batch.len());
         let mut pending_reads = PendingReads::default();
-        let answer = txn::run(request, &mut path.into_iter(), &mut |operation| {
+        let response = txn::run(request, &mut path.into_iter(), &mut |operation| {
             self.run(operation, &mut pending_reads)
         });
-        match answer {
-            Ok(mut answer) => {
-                answer.header = Some(header(self.revision()));
-                Ok(pending_reads.finish(answer, fill_txn, self.store))
+        match response {
+            Ok(mut response) => {
+                response.header = Some(header(self.revision()));
+                Ok(pending_reads.finish(response, fill_txn, self.store))
             }
             Err(error) => {
                 self.undo(events);

@@ -80,7 +80,7 @@ struct Pair {
     etcd: Etcd,
     store: Store,
     writer: Writer,
-    mark: u64,
+    consistent_index: u64,
 }
 
 impl Pair {
@@ -92,8 +92,8 @@ impl Pair {
         let lease = lease.map_or(0, |lease| i64::from_str_radix(lease, 16).unwrap());
         let (key, value) = (key.to_owned().into(), value.to_owned().into());
         let request = PutRequest { key, value, lease, ..PutRequest::default() };
-        self.mark += 1;
-        let mut txn = self.writer.begin(self.mark);
+        self.consistent_index += 1;
+        let mut txn = self.writer.begin(self.consistent_index);
         txn.put(&request).unwrap();
         txn.commit().unwrap();
     }
@@ -107,8 +107,8 @@ impl Pair {
             range_end: end.to_owned().into(),
             prev_kv: false,
         };
-        self.mark += 1;
-        let mut txn = self.writer.begin(self.mark);
+        self.consistent_index += 1;
+        let mut txn = self.writer.begin(self.consistent_index);
         txn.delete_range(&request);
         let committed = txn.commit().unwrap();
         assert_eq!(deleted.trim(), committed.events.len().to_string());
@@ -116,8 +116,8 @@ impl Pair {
 
     fn compact(&mut self, revision: i64) {
         self.etcd.ctl(&["compaction", "--physical", &revision.to_string()]);
-        self.mark += 1;
-        let mut txn = self.writer.begin(self.mark);
+        self.consistent_index += 1;
+        let mut txn = self.writer.begin(self.consistent_index);
         let compaction = txn.compact(revision).unwrap();
         txn.commit().unwrap();
         assert!(compaction.wait(Duration::from_secs(30)));
@@ -138,7 +138,7 @@ fn start(dir: &Path) -> Option<Pair> {
     let etcd = Etcd::start(dir)?;
     let storage = Storage::open(etcd_storage::Options::new(dir.join("db"))).unwrap();
     let (store, writer) = Store::open(storage, Options::default()).unwrap();
-    Some(Pair { etcd, store, writer, mark: 0 })
+    Some(Pair { etcd, store, writer, consistent_index: 0 })
 }
 
 #[test]

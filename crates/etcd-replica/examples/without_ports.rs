@@ -69,7 +69,7 @@ fn options() -> Options {
         initial: false,
         interval: Duration::ZERO,
         compactions: None,
-        answer_timeout: request_timeout,
+        response_timeout: request_timeout,
     };
     Options {
         heartbeat_interval: Duration::from_millis(100),

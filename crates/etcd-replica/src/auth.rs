@@ -145,7 +145,7 @@ impl ServerReplica {
         }
     }
 
-    async fn permit_access(&self, caller: &Caller, access: Access) -> Result<(), Error> {
+    async fn authorize_access(&self, caller: &Caller, access: Access) -> Result<(), Error> {
         if !self.authenticator().state.is_enabled() {
             return Ok(());
         }

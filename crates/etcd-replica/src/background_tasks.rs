@@ -10,7 +10,7 @@ use crate::compaction::automatic::compact_automatically;
 use crate::corruption::checker::Checker;
 use crate::engine::Engine;
 use crate::leases::expiry::keep_leases;
-use crate::space::watch_space;
+use crate::quota::watch_quota;
 use crate::v2::expiry::expire_v2_keys;
 use crate::versions::cluster_version::keep_cluster_version;
 use crate::versions::end_downgrade::end_downgrade;
@@ -42,7 +42,7 @@ pub struct CorruptionChecks {
     /// `--compact-hash-check-time`, if the gate `CompactHashCheck` is on.
     pub compactions: Option<Duration>,
     /// The timeout for the response of a peer.
-    pub answer_timeout: Duration,
+    pub response_timeout: Duration,
 }
 
 impl Engine {
@@ -52,7 +52,7 @@ impl Engine {
         let (raft, replica) = (|| self.raft.clone(), || self.replica.clone());
         let (cluster, client) = (|| self.cluster.clone(), || self.peer_client.clone());
         let mut tasks = JoinSet::new();
-        tasks.spawn(watch_space(replica()));
+        tasks.spawn(watch_quota(replica()));
         tasks.spawn(compact_automatically(options.retention, replica()));
         tasks.spawn(expire_v2_keys(raft(), self.v2_keys.clone(), replica()));
         tasks.spawn(keep_leases(raft(), replica()));
@@ -83,7 +83,7 @@ impl Engine {
             cluster: self.cluster.clone(),
             client: self.peer_client.clone(),
             local: self.identity.member_id,
-            timeout: self.tasks.corruption.answer_timeout,
+            timeout: self.tasks.corruption.response_timeout,
         }
     }
 }

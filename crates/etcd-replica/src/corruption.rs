@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use etcd_membership::MemberId;
 use etcd_mvcc::HashKv;
-use etcd_transport::HashKvAnswer;
+use etcd_transport::HashKvReply;
 
 /// The hash of this member, and its revision at that time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,16 +16,17 @@ pub(crate) struct OwnHash {
 }
 
 /// The answer of one peer, or `None` if it did not answer.
-pub(crate) type Answer = (MemberId, Option<HashKvAnswer>);
+pub(crate) type PeerHash = (MemberId, Option<HashKvReply>);
 
 /// Returns the peers that have a different hash for the same compaction.
 ///
 /// # Source
 /// etcd `server/etcdserver/corrupt.go` InitialCheck.
-pub(crate) fn differing(own: HashKv, peers: &[Answer]) -> Vec<MemberId> {
-    let differs =
-        |answer: &HashKvAnswer| answer.compact_revision == own.compact_revision && answer.hash != own.hash;
-    let found = peers.iter().filter(|(_, answer)| answer.as_ref().is_some_and(differs));
+pub(crate) fn differing(own: HashKv, peers: &[PeerHash]) -> Vec<MemberId> {
+    let differs = |response: &HashKvReply| {
+        response.compact_revision == own.compact_revision && response.hash != own.hash
+    };
+    let found = peers.iter().filter(|(_, response)| response.as_ref().is_some_and(differs));
     found.map(|(id, _)| *id).collect()
 }
 
@@ -38,7 +39,7 @@ pub(crate) fn periodic(
     local: MemberId,
     before: OwnHash,
     after: OwnHash,
-    peers: &[Answer],
+    peers: &[PeerHash],
 ) -> Option<MemberId> {
     let same_state = after.revision == before.revision
         && after.hash.compact_revision == before.hash.compact_revision
@@ -46,14 +47,14 @@ pub(crate) fn periodic(
     if same_state && after.hash.hash != before.hash.hash {
         return Some(local);
     }
-    let answered = peers.iter().filter_map(|(id, answer)| answer.map(|answer| (*id, answer)));
-    for (id, answer) in answered {
+    let answered = peers.iter().filter_map(|(id, response)| response.map(|response| (*id, response)));
+    for (id, response) in answered {
         // `after` follows a linearizable read, so no correct peer can be ahead of it.
-        let is_ahead =
-            answer.header.revision > after.revision || answer.compact_revision > after.hash.compact_revision;
-        let differs = answer.compact_revision == before.hash.compact_revision
-            && answer.hash_revision_or(before.hash.hash_revision) == before.hash.hash_revision
-            && answer.hash != before.hash.hash;
+        let is_ahead = response.header.revision > after.revision
+            || response.compact_revision > after.hash.compact_revision;
+        let differs = response.compact_revision == before.hash.compact_revision
+            && response.hash_revision_or(before.hash.hash_revision) == before.hash.hash_revision
+            && response.hash != before.hash.hash;
         if is_ahead || differs {
             return Some(id);
         }
@@ -74,13 +75,14 @@ pub(crate) enum Verdict {
 
 /// # Source
 /// etcd `server/etcdserver/corrupt.go` CompactHashCheck and checkPeerHashes.
-pub(crate) fn compacted(local: MemberId, own: HashKv, peers: &[Answer]) -> Verdict {
+pub(crate) fn compacted(local: MemberId, own: HashKv, peers: &[PeerHash]) -> Verdict {
     let mut groups: BTreeMap<u32, Vec<MemberId>> = BTreeMap::from([(own.hash, vec![local])]);
     let mut checked = 0;
-    for (id, answer) in peers {
-        if let Some(answer) = answer.filter(|answer| answer.compact_revision == own.compact_revision) {
+    for (id, response) in peers {
+        if let Some(response) = response.filter(|response| response.compact_revision == own.compact_revision)
+        {
             checked += 1;
-            groups.entry(answer.hash).or_default().push(*id);
+            groups.entry(response.hash).or_default().push(*id);
         }
     }
     if groups.len() == 1 {
@@ -98,7 +100,7 @@ trait HashRevision {
     fn hash_revision_or(&self, asked: i64) -> i64;
 }
 
-impl HashRevision for HashKvAnswer {
+impl HashRevision for HashKvReply {
     fn hash_revision_or(&self, asked: i64) -> i64 {
         if self.hash_revision == 0 { asked } else { self.hash_revision }
     }
@@ -120,10 +122,10 @@ mod tests {
         OwnHash { hash: hash(value, compact_revision, revision), revision }
     }
 
-    fn peer(id: u64, hash: u32, compact_revision: i64, revision: i64) -> Answer {
+    fn peer(id: u64, hash: u32, compact_revision: i64, revision: i64) -> PeerHash {
         let header = HashKvHeader { revision, ..HashKvHeader::default() };
-        let answer = HashKvAnswer { header, hash, compact_revision, hash_revision: 0 };
-        (MemberId::new(id), Some(answer))
+        let response = HashKvReply { header, hash, compact_revision, hash_revision: 0 };
+        (MemberId::new(id), Some(response))
     }
 
     #[test]

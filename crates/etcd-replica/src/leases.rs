@@ -1,11 +1,11 @@
 //! Serves requests for leases: the leader directly, and other members with a request to the leader.
 
+mod authorize;
 pub(crate) mod expiry;
 mod list;
 pub(crate) mod metrics;
 mod parts;
 mod peers;
-mod permit;
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -14,7 +14,7 @@ use etcd_api::{Caller, Error, RequestTimings, Wait};
 use etcd_apply::{Request, Response};
 use etcd_consensus::Role;
 use etcd_failpoints::{Failpoint, reach_async};
-use etcd_lease::{LeaseId, RenewError, Renewed};
+use etcd_lease::{LeaseId, Renewed};
 use etcd_proto::etcdserverpb::{
     LeaseCheckpoint, LeaseCheckpointRequest, LeaseGrantRequest, LeaseGrantResponse, LeaseRevokeRequest,
     LeaseTimeToLiveResponse,
@@ -34,7 +34,7 @@ const APPLY_TIMEOUT: Duration = Duration::from_secs(1);
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The reason why the leader did not answer a request for a lease.
-pub(crate) enum Refusal {
+pub(crate) enum RenewError {
     NotFound,
     NotPrimary,
     /// The member has not applied all committed entries, or could not confirm in time that it is still the leader.
@@ -74,14 +74,14 @@ impl ServerReplica {
                     // Boxed, because it is rare and large.
                     Leader::Here => Box::pin(self.renew_here(id)).await,
                     Leader::At(urls) => self.renew_there(&urls, id).await,
-                    Leader::None => Err(Refusal::NotPrimary),
+                    Leader::None => Err(RenewError::NotPrimary),
                 };
                 match outcome {
                     Ok(ttl) => return Ok(ttl),
-                    Err(Refusal::NotFound) => return Err(Error::LeaseNotFound),
-                    Err(Refusal::Behind) => return Err(Error::TimeoutWaitAppliedIndex),
-                    Err(Refusal::Other(error)) => return Err(error),
-                    Err(Refusal::NotPrimary) => self.await_leader().await,
+                    Err(RenewError::NotFound) => return Err(Error::LeaseNotFound),
+                    Err(RenewError::Behind) => return Err(Error::TimeoutWaitAppliedIndex),
+                    Err(RenewError::Other(error)) => return Err(error),
+                    Err(RenewError::NotPrimary) => self.await_leader().await,
                 }
             }
         };
@@ -97,19 +97,19 @@ impl ServerReplica {
                 let outcome = match self.leader() {
                     Leader::Here => {
                         match self.time_to_live_here(id, Failpoint::BeforeLookupWhenLeaseTimeToLive).await {
-                            Err(Refusal::NotPrimary) => return Err(Error::LeaderChanged),
+                            Err(RenewError::NotPrimary) => return Err(Error::LeaderChanged),
                             outcome => outcome,
                         }
                     }
                     Leader::At(urls) => self.time_to_live_there(&urls, id).await,
-                    Leader::None => Err(Refusal::NotPrimary),
+                    Leader::None => Err(RenewError::NotPrimary),
                 };
                 match outcome {
                     Ok(found) => return Ok(found),
-                    Err(Refusal::NotFound) => return Err(Error::LeaseNotFound),
-                    Err(Refusal::Behind) => return Err(Error::TimeoutWaitAppliedIndex),
-                    Err(Refusal::Other(error)) => return Err(error),
-                    Err(Refusal::NotPrimary) => self.await_leader().await,
+                    Err(RenewError::NotFound) => return Err(Error::LeaseNotFound),
+                    Err(RenewError::Behind) => return Err(Error::TimeoutWaitAppliedIndex),
+                    Err(RenewError::Other(error)) => return Err(error),
+                    Err(RenewError::NotPrimary) => self.await_leader().await,
                 }
             }
         };
@@ -161,7 +161,7 @@ impl ServerReplica {
         }
     }
 
-    async fn renew_here(&self, id: i64) -> Result<i64, Refusal> {
+    async fn renew_here(&self, id: i64) -> Result<i64, RenewError> {
         let term = self.caught_up().await?;
         let leases = self.leases();
         loop {
@@ -170,43 +170,47 @@ impl ServerReplica {
             changed.as_mut().enable();
             reach_async(Failpoint::BeforeCheckpointInLeaseRenew).await;
             if self.leader_term() != Some(term) {
-                return Err(Refusal::NotPrimary);
+                return Err(RenewError::NotPrimary);
             }
             let renewed = leases.lessor.lock().renew(LeaseId::new(id), leases.now());
             match renewed {
                 Ok(renewed) => {
                     if renewed.has_checkpoint {
-                        self.checkpoint(&[(LeaseId::new(id), 0)], term).await.map_err(Refusal::Other)?;
+                        self.checkpoint(&[(LeaseId::new(id), 0)], term).await.map_err(RenewError::Other)?;
                     }
                     leases.lessor.count_renewal();
                     return Ok(renewed.ttl);
                 }
                 // Waits until the lease and its keys are deleted.
-                Err(RenewError::Expired) => changed.await,
-                Err(RenewError::NotFound) => return Err(Refusal::NotFound),
-                Err(_) => return Err(Refusal::NotPrimary),
+                Err(etcd_lease::RenewError::Expired) => changed.await,
+                Err(etcd_lease::RenewError::NotFound) => return Err(RenewError::NotFound),
+                Err(_) => return Err(RenewError::NotPrimary),
             }
         }
     }
 
     /// Looks up a lease on the leader. `place` is the failpoint before the lookup.
-    async fn time_to_live_here(&self, id: i64, place: Failpoint) -> Result<LeaseTimeToLiveResponse, Refusal> {
+    async fn time_to_live_here(
+        &self,
+        id: i64,
+        place: Failpoint,
+    ) -> Result<LeaseTimeToLiveResponse, RenewError> {
         self.caught_up().await?;
         reach_async(place).await;
         let leases = self.leases();
         let found = leases.lessor.lock().time_to_live(LeaseId::new(id), leases.now());
-        let found = found.ok_or(Refusal::NotFound)?;
-        let ttl = found.remaining.ok_or(Refusal::NotPrimary)?;
+        let found = found.ok_or(RenewError::NotFound)?;
+        let ttl = found.remaining.ok_or(RenewError::NotPrimary)?;
         Ok(LeaseTimeToLiveResponse { header: None, id, ttl, granted_ttl: found.granted, keys: Vec::new() })
     }
 
     /// Waits until all committed entries are applied. Returns the term if this member is the leader and measures the
     /// time of leases.
-    async fn caught_up(&self) -> Result<u64, Refusal> {
+    async fn caught_up(&self) -> Result<u64, RenewError> {
         match timeout(APPLY_TIMEOUT, self.0.raft.read_index()).await {
-            Ok(Ok(_)) => self.leader_term().ok_or(Refusal::NotPrimary),
-            Ok(Err(_)) => Err(Refusal::Other(Error::Stopped)),
-            Err(_) => Err(Refusal::Behind),
+            Ok(Ok(_)) => self.leader_term().ok_or(RenewError::NotPrimary),
+            Ok(Err(_)) => Err(RenewError::Other(Error::Stopped)),
+            Err(_) => Err(RenewError::Behind),
         }
     }
 

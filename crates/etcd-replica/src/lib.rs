@@ -26,7 +26,7 @@ mod corruption;
 mod leadership;
 mod leases;
 mod membership;
-mod space;
+mod quota;
 mod v2;
 mod versions;
 
@@ -37,6 +37,6 @@ pub use engine::{Engine, ExitReason, StartError};
 pub use membership::metrics::Gate;
 pub use options::Options;
 pub use peers::Network;
-pub use space::quota::Quota;
+pub use quota::limit::Quota;
 pub use stored::{Identity, Stored};
 pub use versions::{API_VERSION, PEER_VERSION};

@@ -86,7 +86,7 @@ impl StateMachine for ReplicatedMachine {
     }
 
     fn durable_index(&self) -> u64 {
-        self.storage.durable_mark()
+        self.storage.durable_index()
     }
 
     fn snapshot_for(&mut self, to: u64) -> Result<(SnapshotMetadata, PinnedState), Stop> {

@@ -7,8 +7,8 @@ use etcd_membership::MemberId;
 
 use crate::background_tasks::TaskOptions;
 use crate::leases::LeaseOptions;
+use crate::quota::limit::Quota;
 use crate::replica::ReplicaOptions;
-use crate::space::quota::Quota;
 
 /// The options of an [`Engine`](crate::Engine).
 #[derive(Debug)]

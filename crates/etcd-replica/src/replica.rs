@@ -1,6 +1,5 @@
 //! Implements the traits of the API for this member: proposals, reads and status.
 
-pub(crate) mod answers;
 mod backup;
 mod cursor;
 pub(crate) mod errors;
@@ -8,6 +7,7 @@ pub(crate) mod maintenance;
 mod proposals;
 mod ranges;
 pub(crate) mod request_id;
+pub(crate) mod responses;
 mod timed_out;
 pub(crate) mod waiters;
 
@@ -18,8 +18,7 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use etcd_api::{
-    Answer, Caller, Error, KeyspaceHash, MemberView, RangeCursor, Replica, ReplicaStatus, RequestTimings,
-    Wait,
+    Caller, Error, KeyspaceHash, MemberView, RangeCursor, Replica, ReplicaStatus, Reply, RequestTimings, Wait,
 };
 use etcd_apply::{
     AlarmState, ClusterState, DowngradeState, Request, Response, has_ranges, leaves_out_ranges,
@@ -50,14 +49,14 @@ use crate::engine::metrics::HashTimes;
 use crate::leases::LeaseDeps;
 use crate::membership::metrics::Promotions;
 use crate::peers::node::Mismatch;
-use crate::replica::answers::{Rows, wait_for_capacity};
+use crate::quota::limit::Quota;
+use crate::quota::rewrites::Rewrites;
 use crate::replica::cursor::Cursor;
 use crate::replica::errors::{range_error, submit_error, unexpected};
 use crate::replica::ranges::is_serializable;
 use crate::replica::request_id::RequestIds;
+use crate::replica::responses::{Rows, wait_for_capacity};
 use crate::replica::waiters::{Applied, Waiters};
-use crate::space::quota::Quota;
-use crate::space::rewrites::Rewrites;
 use crate::spans;
 
 /// The first cluster version with a storage version.
@@ -181,21 +180,21 @@ impl ServerReplica {
         wait_for_capacity().await
     }
 
-    async fn read_txn(&self, caller: &Caller, request: TxnRequest) -> Result<Answer<TxnResponse>, Error> {
+    async fn read_txn(&self, caller: &Caller, request: TxnRequest) -> Result<Reply<TxnResponse>, Error> {
         let mut step = spans::txn(&request, true);
         self.barrier(is_serializable(&request)).await?;
         if !is_serializable(&request) {
             step.event(UP_TO_DATE);
         }
         let state = &self.authenticator().state;
-        let who = self.check(caller, |_, who| state.permit_txn(who, &request, &|_, _| None)).await?;
+        let who = self.check(caller, |_, who| state.authorize_txn(who, &request, &|_, _| None)).await?;
         let mut decided = None;
         self.read(who, move |replica, budget| {
-            let answer = match &mut decided {
-                Some(answer) => answer,
+            let response = match &mut decided {
+                Some(response) => response,
                 none => none.insert(replica.0.store.read_txn(&request, budget)?),
             };
-            answer.read(budget)
+            response.read(budget)
         })
     }
 
@@ -217,7 +216,7 @@ impl ServerReplica {
 
 #[async_trait]
 impl Replica for ServerReplica {
-    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Answer<EncodedRange>, Error> {
+    async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Reply<EncodedRange>, Error> {
         let mut step = spans::range(&request);
         self.barrier(request.serializable).await?;
         if !request.serializable {
@@ -228,7 +227,7 @@ impl Replica for ServerReplica {
         self.read(who, move |replica, budget| replica.read_range(&request, budget))
     }
 
-    async fn permit_range(&self, caller: &Caller, request: &RangeRequest) -> Result<(), Error> {
+    async fn authorize_range(&self, caller: &Caller, request: &RangeRequest) -> Result<(), Error> {
         let mut step = spans::range(request);
         self.barrier(request.serializable).await?;
         if !request.serializable {
@@ -258,11 +257,11 @@ impl Replica for ServerReplica {
     async fn put(&self, caller: &Caller, request: PutRequest) -> Result<PutResponse, Error> {
         match self.propose(caller, Request::Put(request)).await? {
             // The response contains at most one row.
-            Response::Put(mut answer) => {
-                if answer.has_reads() {
+            Response::Put(mut response) => {
+                if response.has_reads() {
                     wait_for_capacity().await.map_err(Error::after_a_change)?;
                 }
-                answer.read(&mut Budget::unlimited()).map_err(|error| range_error(error).after_a_change())
+                response.read(&mut Budget::unlimited()).map_err(|error| range_error(error).after_a_change())
             }
             other => Err(unexpected(&other)),
         }
@@ -272,9 +271,9 @@ impl Replica for ServerReplica {
         &self,
         caller: &Caller,
         request: DeleteRangeRequest,
-    ) -> Result<Answer<DeleteRangeResponse>, Error> {
+    ) -> Result<Reply<DeleteRangeResponse>, Error> {
         let unread = |response| match response {
-            Response::DeleteRange(answer) => Ok(answer),
+            Response::DeleteRange(reply) => Ok(reply),
             other => Err(unexpected(&other)),
         };
         if request.prev_kv {
@@ -288,7 +287,7 @@ impl Replica for ServerReplica {
         self.read_after_write(unread(self.propose(caller, Request::DeleteRange(request)).await?)?).await
     }
 
-    async fn txn(&self, caller: &Caller, request: TxnRequest) -> Result<Answer<TxnResponse>, Error> {
+    async fn txn(&self, caller: &Caller, request: TxnRequest) -> Result<Reply<TxnResponse>, Error> {
         if etcd_mvcc::is_read_only(&request) {
             return self.read_txn(caller, request).await;
         }
@@ -296,7 +295,7 @@ impl Replica for ServerReplica {
             Box::pin(self.check_ranges(caller, &request)).await?;
         }
         let unread = |response| match response {
-            Response::Txn(answer) => Ok(answer),
+            Response::Txn(reply) => Ok(reply),
             other => Err(unexpected(&other)),
         };
         let rows = self.rows(caller, &request).await?;
@@ -347,7 +346,7 @@ impl Replica for ServerReplica {
 
     async fn lease_renew(&self, caller: &Caller, id: i64) -> Result<i64, Error> {
         let _step = Step::begin("lease_renew", || vec![KeyValue::new("id", id)]);
-        self.permit_renewal(caller, id).await?;
+        self.authorize_renewal(caller, id).await?;
         self.renew(id).await
     }
 
@@ -355,12 +354,12 @@ impl Replica for ServerReplica {
         &self,
         caller: &Caller,
         request: LeaseTimeToLiveRequest,
-    ) -> Result<Answer<LeaseTimeToLiveResponse>, Error> {
+    ) -> Result<Reply<LeaseTimeToLiveResponse>, Error> {
         let found = self.time_to_live(request.id).await?;
         if request.keys { self.with_keys(caller, found).await } else { Ok(found.into()) }
     }
 
-    async fn leases(&self, caller: &Caller) -> Result<Answer<Vec<i64>>, Error> {
+    async fn leases(&self, caller: &Caller) -> Result<Reply<Vec<i64>>, Error> {
         self.list_leases(caller).await
     }
 

@@ -41,7 +41,7 @@ pub async fn check(
 }
 
 fn refused(failure: &Failure) -> Report {
-    let mut errors: String = failure.mistakes.iter().map(|mistake| format!("etcd: {mistake}\n")).collect();
+    let mut errors: String = failure.errors.iter().map(|error| format!("etcd: {error}\n")).collect();
     if failure.usage {
         errors += help::USAGE;
     }
@@ -50,7 +50,7 @@ fn refused(failure: &Failure) -> Report {
 
 async fn report(mut inspection: Inspection) -> Report {
     inspection.complete(process::default_host().as_deref());
-    let Inspection { mut settings, config, notices, mistakes, exit_code, .. } = inspection;
+    let Inspection { mut settings, config, notices, errors: problems, exit_code, .. } = inspection;
     // The values that were set, and the warnings, are printed last, so that they are visible in a terminal.
     settings.sort_by_key(|setting| setting.source != Source::Default);
     let mut output = table(&settings);
@@ -70,7 +70,7 @@ async fn report(mut inspection: Inspection) -> Report {
             sorted.paths.wal.display()
         );
     }
-    let refusal = conversion::describe(&sorted).map(|text| output += &text.unwrap_or_default()).err();
+    let rejection = conversion::describe(&sorted).map(|text| output += &text.unwrap_or_default()).err();
     for warning in warnings::find(&config, is_first_start, &disk::measure(&sorted.paths)) {
         let _ = writeln!(output, "warning: {}\nhint: {}", warning.problem, warning.hint);
     }
@@ -79,9 +79,9 @@ async fn report(mut inspection: Inspection) -> Report {
             writeln!(output, "warning: {warning}\nhint: set --peer-cert-file and --peer-key-file instead");
     }
 
-    let mut errors: String = mistakes.iter().map(|mistake| format!("etcd: {mistake}\n")).collect();
-    for mistake in start_mistakes(&config, &sorted, is_first_start).await.into_iter().chain(refusal) {
-        errors += &format!("{}\n", mistake.lines().join("\n"));
+    let mut errors: String = problems.iter().map(|error| format!("etcd: {error}\n")).collect();
+    for error in start_mistakes(&config, &sorted, is_first_start).await.into_iter().chain(rejection) {
+        errors += &format!("{}\n", error.lines().join("\n"));
     }
     let exit_code = if errors.is_empty() { 0 } else { exit_code.max(1) };
     output += match exit_code {
@@ -93,15 +93,15 @@ async fn report(mut inspection: Inspection) -> Report {
 
 /// Returns the errors that a start would report after the configuration was parsed.
 async fn start_mistakes(config: &Config, settings: &Settings, is_first_start: bool) -> Vec<StartError> {
-    let mut mistakes = Vec::new();
+    let mut problems = Vec::new();
     if is_first_start {
-        mistakes.extend(check_initial_cluster(&settings.bootstrap).await);
+        problems.extend(check_initial_cluster(&settings.bootstrap).await);
     }
-    mistakes.extend(config.check_listeners().err().map(StartError::from));
+    problems.extend(config.check_listeners().err().map(StartError::from));
     let tokens = settings.tokens.load();
-    mistakes.extend(tokens.err().map(StartError::from));
-    mistakes.extend(settings.tls.mistakes(is_first_start).into_iter().map(StartError::from));
-    mistakes
+    problems.extend(tokens.err().map(StartError::from));
+    problems.extend(settings.tls.errors(is_first_start).into_iter().map(StartError::from));
+    problems
 }
 
 /// Formats one line per value: name, source, value.

@@ -80,8 +80,8 @@ fn print(text: &str) -> ExitCode {
 }
 
 fn refuse(failure: &Failure) -> ExitCode {
-    for mistake in &failure.mistakes {
-        eprintln!("etcd: {mistake}");
+    for error in &failure.errors {
+        eprintln!("etcd: {error}");
     }
     if failure.usage {
         eprintln!("{}", help::USAGE);

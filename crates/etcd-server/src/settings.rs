@@ -216,7 +216,7 @@ impl Settings {
                 initial: has_gate("InitialCorruptCheck"),
                 interval: *corrupt_check_time,
                 compactions: has_gate("CompactHashCheck").then_some(*compact_hash_check_time),
-                answer_timeout: request_timeout,
+                response_timeout: request_timeout,
             },
         };
         let tokens = TokenSettings { kind: auth_token.clone(), ttl: *auth_token_ttl };

@@ -151,7 +151,7 @@ impl MemberTls {
 
 impl TlsSettings {
     /// Returns the errors of the certificate files. Creates no automatic certificates.
-    pub(crate) fn mistakes(&self, is_first_start: bool) -> Vec<TlsError> {
+    pub(crate) fn errors(&self, is_first_start: bool) -> Vec<TlsError> {
         let peer = self.peer_options(is_first_start).and_then(Tls::load).map_err(TlsError::Peer);
         let client = if self.is_client_secure() {
             self.client_options().and_then(Tls::load).map(|_| ()).map_err(TlsError::Client)

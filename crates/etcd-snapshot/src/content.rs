@@ -73,20 +73,25 @@ impl Content {
         Ok(())
     }
 
-    /// Writes a database in the format of this server. `mark` is the applied index. Buckets that this server
+    /// Writes a database in the format of this server. `consistent_index` is the applied index. Buckets that this server
     /// does not know are omitted. Returns the duration of the sync.
     ///
     /// # Errors
     /// If the rows cannot be read, or the file cannot be written. Then the file is removed. An existing file
     /// is not changed.
-    pub fn write_database(&self, path: &Path, mark: u64, syncs: Syncs) -> Result<Duration, CopyError> {
+    pub fn write_database(
+        &self,
+        path: &Path,
+        consistent_index: u64,
+        syncs: Syncs,
+    ) -> Result<Duration, CopyError> {
         let mut database = Builder::create(path, syncs)?;
         for bucket in Bucket::ALL {
             self.read(bucket.name(), &mut |key, value| {
                 Ok(database.push(bucket, key.to_vec(), value.to_vec())?)
             })?;
         }
-        Ok(database.finish(mark)?)
+        Ok(database.finish(consistent_index)?)
     }
 }
 

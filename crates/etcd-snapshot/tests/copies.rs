@@ -108,7 +108,7 @@ fn a_received_database_of_go_etcd_is_converted() {
     let path = directory.path().join("received");
     assert_eq!(receive(&path, &metadata(42), &mut file.as_slice()).unwrap().bytes, file.len() as u64);
     let received = Storage::open(Options::new(&path)).unwrap();
-    assert_eq!(received.durable_mark(), 42);
+    assert_eq!(received.durable_index(), 42);
     expected.remove(&row(Bucket::V2, "n/a", "").0);
     let conf_state = r#"{"voters":[1,2],"learners":[3],"auto_leave":false}"#;
     expected

@@ -8,9 +8,9 @@ use etcd_storage::{Batch, Bucket, Options, Storage, receive};
 fn main() -> Result<(), Box<dyn Error>> {
     let dir = tempfile::tempdir()?;
     let storage = Storage::open(Options::new(dir.path().join("first")))?;
-    for mark in 1..=1000u64 {
-        let mut batch = Batch::new(mark);
-        batch.put(Bucket::KEY, mark.to_be_bytes().to_vec(), format!("value {mark}"));
+    for consistent_index in 1..=1000u64 {
+        let mut batch = Batch::new(consistent_index);
+        batch.put(Bucket::KEY, consistent_index.to_be_bytes().to_vec(), format!("value {consistent_index}"));
         storage.write(batch)?;
     }
 
@@ -22,12 +22,15 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut stream = Vec::new();
     let sent = snapshot.write_to(&mut stream)?;
     let path = dir.path().join("second");
-    let mark = receive(&path, &mut stream.as_slice())?.mark;
+    let consistent_index = receive(&path, &mut stream.as_slice())?.consistent_index;
 
     let copy = Storage::open(Options::new(path))?;
     let first = copy.get(Bucket::KEY, &1u64.to_be_bytes())?.unwrap_or_default();
     let text = String::from_utf8_lossy(&first);
-    writeln!(std::io::stdout(), "sent {sent} bytes as of mark {mark}; the first row is {text:?}")?;
+    writeln!(
+        std::io::stdout(),
+        "sent {sent} bytes as of index {consistent_index}; the first row is {text:?}"
+    )?;
     copy.close()?;
     storage.close()?;
     Ok(())

@@ -9,7 +9,7 @@ use crate::Bucket;
 /// If a key is changed more than once, the last change counts.
 #[derive(Debug, Clone, Default)]
 pub struct Batch {
-    mark: u64,
+    consistent_index: u64,
     ops: Vec<Op>,
 }
 
@@ -26,8 +26,8 @@ impl Batch {
     ///
     /// The storage does not interpret marks, but they must increase: a batch with a lower mark than the
     /// storage's, for example 0, changes the buckets but not the mark.
-    pub fn new(mark: u64) -> Self {
-        Self { mark, ops: Vec::new() }
+    pub fn new(consistent_index: u64) -> Self {
+        Self { consistent_index, ops: Vec::new() }
     }
 
     /// Sets `key` to `value`. They are not copied, so a slice of a large buffer keeps that buffer in memory
@@ -42,8 +42,8 @@ impl Batch {
     }
 
     /// Returns the mark.
-    pub fn mark(&self) -> u64 {
-        self.mark
+    pub fn consistent_index(&self) -> u64 {
+        self.consistent_index
     }
 
     /// Returns whether the batch changes no bucket. An empty batch still moves the mark.

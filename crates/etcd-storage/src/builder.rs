@@ -87,8 +87,8 @@ impl Builder {
     ///
     /// # Errors
     /// If the file could not be written.
-    pub fn finish(mut self, mark: u64) -> Result<Duration, BuildError> {
-        self.write(Some(Meta { format: FORMAT, mark, ..self.sizes }.defragmented()))?;
+    pub fn finish(mut self, consistent_index: u64) -> Result<Duration, BuildError> {
+        self.write(Some(Meta { format: FORMAT, consistent_index, ..self.sizes }.defragmented()))?;
         let Self { mut file, database, .. } = self;
         database.close().map_err(|source| file.store_error(source))?;
         let started = Instant::now();

@@ -51,23 +51,28 @@ fn wait(shared: &Shared) -> Option<u64> {
 fn commit(shared: &Shared) {
     let disk = shared.disk.lock();
     let Some(disk) = disk.as_ref() else { return };
-    let Some((buffer, mark, old)) = freeze(shared) else { return };
+    let Some((buffer, consistent_index, old)) = freeze(shared) else { return };
     // Writers can continue. Taking the lock makes sure that a writer that is just about to wait is woken too.
     drop(shared.control.lock());
     shared.done.notify_all();
     let started = Instant::now();
     // A panic in the database must not leave other threads waiting for this one.
-    let result = catch_unwind(AssertUnwindSafe(|| write(disk, &buffer, mark, old)));
+    let result = catch_unwind(AssertUnwindSafe(|| write(disk, &buffer, consistent_index, old)));
     match result {
         Ok(Ok(view)) => {
             if let Some(journal) = shared.journal.lock().as_mut() {
                 journal.record(&buffer);
             }
             thaw(shared, view);
-            shared.durable.store(mark, Ordering::Release);
+            shared.durable.store(consistent_index, Ordering::Release);
             shared.times.observe(started.elapsed());
             shared.measure(disk);
-            debug!(mark, changes = buffer.ops(), took_us = started.elapsed().as_micros(), "committed");
+            debug!(
+                consistent_index,
+                changes = buffer.ops(),
+                took_us = started.elapsed().as_micros(),
+                "committed"
+            );
             recycle(shared, buffer);
         }
         Ok(Err(failure)) => poison(shared, &chain(&failure)),
@@ -86,11 +91,11 @@ fn freeze(shared: &Shared) -> Option<(Arc<Buffer>, u64, Meta)> {
     let buffer = Arc::new(std::mem::replace(&mut state.active, empty));
     state.frozen = Some(Arc::clone(&buffer));
     state.dirty = false;
-    Some((buffer, state.mark, old))
+    Some((buffer, state.consistent_index, old))
 }
 
-fn write(disk: &Disk, buffer: &Buffer, mark: u64, old: Meta) -> Result<View, redb::Error> {
-    database::commit(&disk.database, buffer, mark, old)?;
+fn write(disk: &Disk, buffer: &Buffer, consistent_index: u64, old: Meta) -> Result<View, redb::Error> {
+    database::commit(&disk.database, buffer, consistent_index, old)?;
     disk.view()
 }
 

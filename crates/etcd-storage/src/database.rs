@@ -32,7 +32,7 @@ pub(crate) struct Meta {
     /// Version of the file format; 0 if the file is new.
     pub(crate) format: u64,
     /// The newest mark whose batch is in the buckets.
-    pub(crate) mark: u64,
+    pub(crate) consistent_index: u64,
     /// Size of all keys and values, in bytes.
     pub(crate) bytes: u64,
     /// Size of all rows in a file of Go's etcd, in bytes: see [`size_in_etcd`].
@@ -49,12 +49,12 @@ impl Meta {
         // Older files do not have these values. Estimate them as if all rows were small, which count twice.
         let etcd_bytes = find("etcd_bytes")?.unwrap_or_else(|| bytes.saturating_mul(2));
         let etcd_peak = find("etcd_peak")?.unwrap_or(etcd_bytes);
-        Ok(Self { format: get("format")?, mark: get("mark")?, bytes, etcd_bytes, etcd_peak })
+        Ok(Self { format: get("format")?, consistent_index: get("mark")?, bytes, etcd_bytes, etcd_peak })
     }
 
     pub(crate) fn write(&self, table: &mut Table<'_, &'static str, u64>) -> Result<(), redb::Error> {
         table.insert("format", self.format)?;
-        table.insert("mark", self.mark)?;
+        table.insert("mark", self.consistent_index)?;
         table.insert("bytes", self.bytes)?;
         table.insert("etcd_bytes", self.etcd_bytes)?;
         table.insert("etcd_peak", self.etcd_peak)?;
@@ -183,15 +183,15 @@ pub(crate) fn begin(database: &Database) -> Result<WriteTransaction, redb::Error
     Ok(transaction)
 }
 
-/// Writes `buffer` and `mark` in one transaction. `old` has the values of the previous commit.
+/// Writes `buffer` and `consistent_index` in one transaction. `old` has the values of the previous commit.
 pub(crate) fn commit(
     database: &Database,
     buffer: &Buffer,
-    mark: u64,
+    consistent_index: u64,
     old: Meta,
 ) -> Result<Meta, redb::Error> {
     let transaction = begin(database)?;
-    let mut meta = Meta { format: FORMAT, mark, ..old };
+    let mut meta = Meta { format: FORMAT, consistent_index, ..old };
     for bucket in Bucket::ALL {
         let overlay = buffer.overlay(bucket);
         if !overlay.is_empty() {

@@ -1,7 +1,7 @@
 //! The format of the snapshot stream.
 //!
 //! ```text
-//! header   "etcd-rs snapshot"  version: u32  mark: u64
+//! header   "etcd-rs snapshot"  version: u32  consistent_index: u64
 //! row      bucket: u8 (1..)  key length: u32  value length: u32  key  value
 //! ...      buckets ascending, keys ascending within a bucket
 //! end      0: u8  rows: u64

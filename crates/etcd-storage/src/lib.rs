@@ -5,7 +5,7 @@
 //!
 //! Invariants:
 //! - After a crash the buckets have exactly the content after the batch of one mark.
-//!   [`Storage::durable_mark`] returns this mark when the file is opened again, and the caller replays the
+//!   [`Storage::durable_index`] returns this mark when the file is opened again, and the caller replays the
 //!   later part of its log.
 //! - Readers never wait for a commit, and a commit never waits for readers.
 //! - After a failed commit, nothing is written any more: writes are refused, and [`Storage::failed`]

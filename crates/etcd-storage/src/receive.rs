@@ -11,7 +11,7 @@ use crate::{Bucket, Builder, ReceiveError, Syncs};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Received {
     /// The mark of its last batch.
-    pub mark: u64,
+    pub consistent_index: u64,
     /// The duration of the sync of its file.
     pub sync: Duration,
 }
@@ -27,7 +27,7 @@ pub struct Received {
 pub fn receive(path: &Path, reader: &mut dyn Read) -> Result<Received, ReceiveError> {
     let mut database = Builder::create(path, Syncs::InSteps)?;
     let mut source = Source { reader: BufReader::new(reader), offset: 0, checksum: 0 };
-    let mark = read_header(&mut source)?;
+    let consistent_index = read_header(&mut source)?;
     let mut last = None;
     let mut count = 0u64;
     while let Some((bucket, key, value)) = read_row(&mut source, &last)? {
@@ -36,8 +36,8 @@ pub fn receive(path: &Path, reader: &mut dyn Read) -> Result<Received, ReceiveEr
         database.push(bucket, key, value)?;
     }
     read_end(&mut source, count)?;
-    let sync = database.finish(mark)?;
-    Ok(Received { mark, sync })
+    let sync = database.finish(consistent_index)?;
+    Ok(Received { consistent_index, sync })
 }
 
 type Row = (Bucket, Vec<u8>, Vec<u8>);
@@ -48,12 +48,12 @@ fn read_header(source: &mut Source<'_>) -> Result<u64, ReceiveError> {
     if magic != MAGIC {
         return Err(ReceiveError::NotASnapshot);
     }
-    let (version, mark) = rest.split_at(4);
+    let (version, consistent_index) = rest.split_at(4);
     let found = u32::from_le_bytes(version.try_into().expect("split after four bytes"));
     if found != VERSION {
         return Err(ReceiveError::Format { found, supported: VERSION });
     }
-    Ok(u64::from_le_bytes(mark.try_into().expect("eight bytes are left")))
+    Ok(u64::from_le_bytes(consistent_index.try_into().expect("eight bytes are left")))
 }
 
 /// Reads the next row. Returns `None` at the end marker.

@@ -112,8 +112,8 @@ pub(crate) struct State {
     /// The last commit. `None` after closing.
     pub(crate) view: Option<Arc<View>>,
     /// The newest written mark.
-    pub(crate) mark: u64,
-    /// Whether `active` or `mark` have changes that no commit has taken.
+    pub(crate) consistent_index: u64,
+    /// Whether `active` or `consistent_index` have changes that no commit has taken.
     pub(crate) dirty: bool,
     /// The reason, after a commit has failed.
     pub(crate) failed: Option<Arc<str>>,
@@ -143,14 +143,14 @@ impl Shared {
                 active: Buffer::default(),
                 frozen: None,
                 view: Some(Arc::new(view)),
-                mark: meta.mark,
+                consistent_index: meta.consistent_index,
                 dirty: false,
                 failed: None,
             }),
             control: Mutex::new(Control::default()),
             wake: Condvar::new(),
             done: Condvar::new(),
-            durable: AtomicU64::new(meta.mark),
+            durable: AtomicU64::new(meta.consistent_index),
             times: Histogram::default(),
             defragment_times: Histogram::new(&DEFRAGMENT_BOUNDS),
             snapshot_times: Histogram::new(&SNAPSHOT_BOUNDS),
@@ -172,7 +172,7 @@ impl Shared {
 
     /// Adds a batch to the buffer. Waits while the buffer is too full.
     pub(crate) fn write(&self, batch: Batch) -> Result<(), WriteError> {
-        let mark = batch.mark();
+        let consistent_index = batch.consistent_index();
         loop {
             let mut state = self.state.write();
             state.check()?;
@@ -183,14 +183,14 @@ impl Shared {
             }
             let was_dirty = state.dirty;
             let was_due = self.is_due(&state.active);
-            if batch.is_empty() && mark <= state.mark {
+            if batch.is_empty() && consistent_index <= state.consistent_index {
                 return Ok(());
             }
             reach(Failpoint::BeforeWritebackBuf);
             for op in batch.into_ops() {
                 state.active.apply(op);
             }
-            state.mark = state.mark.max(mark);
+            state.consistent_index = state.consistent_index.max(consistent_index);
             state.dirty = true;
             self.note_pending(&state);
             let is_due = self.is_due(&state.active);

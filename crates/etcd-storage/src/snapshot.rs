@@ -30,8 +30,8 @@ impl Snapshot {
     }
 
     /// Returns the mark of the newest batch in the snapshot.
-    pub fn mark(&self) -> u64 {
-        self.view.meta().mark
+    pub fn consistent_index(&self) -> u64 {
+        self.view.meta().consistent_index
     }
 
     /// Returns the value of `key`.
@@ -77,7 +77,7 @@ impl Snapshot {
         let mut sink = Sink { writer, chunk: Vec::with_capacity(CHUNK_BYTES), sent: 0, checksum: 0 };
         sink.chunk.extend_from_slice(MAGIC);
         sink.chunk.extend_from_slice(&VERSION.to_le_bytes());
-        sink.chunk.extend_from_slice(&self.mark().to_le_bytes());
+        sink.chunk.extend_from_slice(&self.consistent_index().to_le_bytes());
         let mut rows = 0u64;
         for bucket in Bucket::ALL {
             for row in self.view.range(bucket, Bound::Unbounded, Bound::Unbounded)? {

@@ -73,7 +73,7 @@ impl Storage {
         let (database, file) = database::open(&options)?;
         let disk = Disk::new(database, file);
         let view = open_view(&disk, &options.path)?;
-        info!(path = %options.path.display(), mark = view.meta().mark, "opened backend db");
+        info!(path = %options.path.display(), consistent_index = view.meta().consistent_index, "opened backend db");
         let shared = Arc::new(Shared::new(options, disk, view));
         let thread = std::thread::Builder::new()
             .name("storage-commit".into())
@@ -115,11 +115,11 @@ impl Storage {
         }
         drop(control);
         shared.state.read().check()?;
-        Ok(self.durable_mark())
+        Ok(self.durable_index())
     }
 
     /// Returns the mark of the newest durable batch. All earlier batches are durable, too.
-    pub fn durable_mark(&self) -> u64 {
+    pub fn durable_index(&self) -> u64 {
         self.shared().durable.load(Ordering::Acquire)
     }
 
@@ -178,18 +178,18 @@ impl Storage {
         *shared.journal.lock() = None;
         let old = {
             let mut state = shared.state.write();
-            state.mark = meta.mark;
+            state.consistent_index = meta.consistent_index;
             state.dirty = false;
             let active = std::mem::take(&mut state.active);
             (active, state.frozen.take(), state.view.replace(view))
         };
         drop(old);
-        shared.durable.store(meta.mark, Ordering::Release);
+        shared.durable.store(meta.consistent_index, Ordering::Release);
         shared.measure(&new);
         if let Some(old) = disk.replace(new) {
             old.retire();
         }
-        info!(mark = meta.mark, "replaced database");
+        info!(consistent_index = meta.consistent_index, "replaced database");
         Ok(())
     }
 

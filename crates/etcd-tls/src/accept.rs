@@ -14,7 +14,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use crate::describe::{cause, reworded};
-use crate::refusal::Refusal;
+use crate::rejected::CertificateRejected;
 use crate::tls::Tls;
 
 /// The maximum duration of a handshake.
@@ -146,11 +146,11 @@ impl Acceptor {
     {
         let config = self.tls.server_config().ok_or(HandshakeError::NoCertificate)?;
         let slot = Slot::take(&self.pending);
-        let handshake = Refusal::recorded(TlsAcceptor::from(config).accept(stream));
+        let handshake = CertificateRejected::recorded(TlsAcceptor::from(config).accept(stream));
         tokio::select! {
             biased;
             outcome = tokio::time::timeout(self.pending.timeout, handshake) => match outcome {
-                Ok((outcome, refusal)) => outcome.map_err(|error| failed(error, refusal)),
+                Ok((outcome, rejected)) => outcome.map_err(|error| failed(error, rejected)),
                 Err(_) => Err(HandshakeError::Timeout),
             },
             () = slot.ended.notified() => Err(HandshakeError::TooMany),
@@ -164,10 +164,10 @@ impl fmt::Debug for Acceptor {
     }
 }
 
-fn failed(error: io::Error, refusal: Option<Refusal>) -> HandshakeError {
-    match refusal {
-        Some(Refusal::NotAllowed) => return HandshakeError::NotAllowed,
-        Some(refusal) => return HandshakeError::Failed(io::Error::new(error.kind(), refusal)),
+fn failed(error: io::Error, rejected: Option<CertificateRejected>) -> HandshakeError {
+    match rejected {
+        Some(CertificateRejected::NotAllowed) => return HandshakeError::NotAllowed,
+        Some(rejected) => return HandshakeError::Failed(io::Error::new(error.kind(), rejected)),
         None => {}
     }
     match cause(&error) {

@@ -4,7 +4,7 @@ use std::io;
 
 use rustls::{CertificateError, Error, InvalidMessage, PeerIncompatible, PeerMisbehaved};
 
-use crate::refusal::Refusal;
+use crate::rejected::CertificateRejected;
 
 /// Returns Go's text if the error or one of its causes is a TLS error, such as
 /// `remote error: tls: bad certificate`. If Go would have accepted the connection, the text says what to change.
@@ -43,7 +43,8 @@ fn text(error: &Error) -> String {
         Error::AlertReceived(alert) => return format!("remote error: tls: {}", alert_text(u8::from(*alert))),
         Error::InvalidCertificate(CertificateError::BadSignature) => "invalid signature by the certificate",
         Error::InvalidCertificate(cause) => {
-            return Refusal::text_in(cause).map_or_else(|| format!("tls: {error}"), str::to_owned);
+            return CertificateRejected::text_in(cause)
+                .map_or_else(|| format!("tls: {error}"), str::to_owned);
         }
         Error::NoCertificatesPresented => "client didn't provide a certificate",
         Error::NoApplicationProtocol => "client requested unsupported application protocols",

@@ -33,7 +33,7 @@ mod options;
 mod suites;
 
 mod pem;
-mod refusal;
+mod rejected;
 mod revoked;
 mod roots;
 mod rules;

@@ -6,7 +6,7 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 
 use crate::error::LoadError;
 use crate::options::Options;
-use crate::refusal::{Refusal, parse};
+use crate::rejected::{CertificateRejected, parse};
 use crate::revoked::Revoked;
 use crate::x509::{self, Certificate, Pool, Usage, check_hostname};
 
@@ -38,7 +38,7 @@ impl Rules {
         usage: Usage,
         host: Option<&str>,
         now: UnixTime,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), CertificateRejected> {
         let leaf = parse(leaf, usage)?;
         let mut intermediates = Pool::default();
         for der in others {
@@ -47,11 +47,11 @@ impl Rules {
         let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
         x509::verify(&leaf, &intermediates, &self.roots, usage, host, now)?;
         if !self.names.allow(&leaf) {
-            return Err(Refusal::NotAllowed);
+            return Err(CertificateRejected::NotAllowed);
         }
         let revoked =
             [&leaf].into_iter().chain(intermediates.iter()).find(|sent| self.revoked.contains(sent));
-        revoked.map_or(Ok(()), |certificate| Err(Refusal::Revoked(certificate.serial.clone())))
+        revoked.map_or(Ok(()), |certificate| Err(CertificateRejected::Revoked(certificate.serial.clone())))
     }
 }
 

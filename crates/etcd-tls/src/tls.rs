@@ -18,7 +18,7 @@ use rustls::{ClientConfig, ServerConfig, SupportedProtocolVersion};
 use crate::error::LoadError;
 use crate::options::{Options, Pair};
 use crate::pem;
-use crate::refusal::no_name;
+use crate::rejected::no_name;
 use crate::revoked::Revoked;
 use crate::roots;
 use crate::rules::{Names, Rules};

@@ -6,7 +6,7 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, SignatureScheme};
 
-use crate::refusal::{Refusal, parse};
+use crate::rejected::{CertificateRejected, parse};
 use crate::rules::Rules;
 use crate::x509::{SCHEMES, SignatureError, Usage};
 
@@ -37,7 +37,9 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.rules.check(end_entity, intermediates, Usage::Client, None, now).map_err(Refusal::of_client)?;
+        self.rules
+            .check(end_entity, intermediates, Usage::Client, None, now)
+            .map_err(CertificateRejected::of_client)?;
         Ok(ClientCertVerified::assertion())
     }
 
@@ -47,7 +49,7 @@ impl ClientCertVerifier for ClientVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        tls12_signature(message, cert, dss, Usage::Client).map_err(Refusal::of_client)
+        tls12_signature(message, cert, dss, Usage::Client).map_err(CertificateRejected::of_client)
     }
 
     fn verify_tls13_signature(
@@ -56,7 +58,7 @@ impl ClientCertVerifier for ClientVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let key = supported_key(cert, Usage::Client).map_err(Refusal::of_client)?;
+        let key = supported_key(cert, Usage::Client).map_err(CertificateRejected::of_client)?;
         verify_tls13_signature_with_raw_key(message, &key.into(), dss, &self.algorithms)
     }
 
@@ -92,7 +94,7 @@ impl ServerCertVerifier for ServerVerifier {
             let host = server_name.to_str();
             rules
                 .check(end_entity, intermediates, Usage::Server, Some(&host), now)
-                .map_err(Refusal::of_server)?;
+                .map_err(CertificateRejected::of_server)?;
         }
         Ok(ServerCertVerified::assertion())
     }
@@ -103,7 +105,7 @@ impl ServerCertVerifier for ServerVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        tls12_signature(message, cert, dss, Usage::Server).map_err(Refusal::of_server)
+        tls12_signature(message, cert, dss, Usage::Server).map_err(CertificateRejected::of_server)
     }
 
     fn verify_tls13_signature(
@@ -112,7 +114,7 @@ impl ServerCertVerifier for ServerVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let key = supported_key(cert, Usage::Server).map_err(Refusal::of_server)?;
+        let key = supported_key(cert, Usage::Server).map_err(CertificateRejected::of_server)?;
         verify_tls13_signature_with_raw_key(message, &key.into(), dss, &self.algorithms)
     }
 
@@ -126,9 +128,9 @@ fn schemes() -> Vec<SignatureScheme> {
 }
 
 /// Returns the `SubjectPublicKeyInfo` of a certificate, if such a key is supported.
-fn supported_key(certificate: &[u8], sender: Usage) -> Result<Vec<u8>, Refusal> {
+fn supported_key(certificate: &[u8], sender: Usage) -> Result<Vec<u8>, CertificateRejected> {
     let key = parse(certificate, sender)?.key;
-    key.check_supported().map_err(Refusal::Signature)?;
+    key.check_supported().map_err(CertificateRejected::Signature)?;
     Ok(key.der)
 }
 
@@ -138,10 +140,10 @@ fn tls12_signature(
     certificate: &[u8],
     signed: &DigitallySignedStruct,
     sender: Usage,
-) -> Result<HandshakeSignatureValid, Refusal> {
+) -> Result<HandshakeSignatureValid, CertificateRejected> {
     let known = SCHEMES.iter().find(|(scheme, _)| *scheme == signed.scheme);
-    let (_, algorithm) = known.ok_or(Refusal::Signature(SignatureError::Algorithm))?;
+    let (_, algorithm) = known.ok_or(CertificateRejected::Signature(SignatureError::Algorithm))?;
     let key = parse(certificate, sender)?.key;
-    key.verify(*algorithm, message, signed.signature()).map_err(Refusal::Signature)?;
+    key.verify(*algorithm, message, signed.signature()).map_err(CertificateRejected::Signature)?;
     Ok(HandshakeSignatureValid::assertion())
 }

@@ -39,7 +39,7 @@ pub enum FetchError {
     },
     /// The response is an error, or cannot be decoded.
     #[error("could not understand the answer of {url}: {reason}")]
-    Answer {
+    Reply {
         /// The URL.
         url: String,
         /// The reason.
@@ -102,13 +102,13 @@ impl PeerClient {
     ) -> Result<(ClusterId, Vec<Member>), FetchError> {
         let of_any_cluster = Self { cluster: None, ..self.clone() };
         let (headers, body) = of_any_cluster.get(url, "/members", patience).await?;
-        let answer = |reason: String| FetchError::Answer { url: url.to_owned(), reason };
+        let invalid = |reason: String| FetchError::Reply { url: url.to_owned(), reason };
         let members = serde_json::from_slice::<Option<Vec<Member>>>(&body)
-            .map_err(|error| answer(error.to_string()))?
+            .map_err(|error| invalid(error.to_string()))?
             .unwrap_or_default();
         let cluster = text(&headers, &CLUSTER_ID)
             .and_then(|id| id.parse().ok())
-            .ok_or_else(|| answer("no cluster id in the response".to_owned()))?;
+            .ok_or_else(|| invalid("no cluster id in the response".to_owned()))?;
         Ok((cluster, members))
     }
 
@@ -119,7 +119,7 @@ impl PeerClient {
     pub async fn fetch_version(&self, url: &str, patience: Duration) -> Result<Versions, FetchError> {
         let (_, body) = self.get(url, "/version", patience).await?;
         serde_json::from_slice(&body)
-            .map_err(|error| FetchError::Answer { url: url.to_owned(), reason: error.to_string() })
+            .map_err(|error| FetchError::Reply { url: url.to_owned(), reason: error.to_string() })
     }
 
     /// Returns whether the cluster of the member at `url` is being downgraded. Members before 3.5 do not
@@ -132,7 +132,7 @@ impl PeerClient {
         match body.trim_ascii() {
             b"true" => Ok(true),
             b"false" => Ok(false),
-            _ => Err(FetchError::Answer { url: url.to_owned(), reason: "neither true nor false".to_owned() }),
+            _ => Err(FetchError::Reply { url: url.to_owned(), reason: "neither true nor false".to_owned() }),
         }
     }
 
@@ -163,17 +163,17 @@ impl PeerClient {
         let exchange = async {
             let (mut exchange, response) = self.send(&peer, request, patience).await?;
             if response.status() != StatusCode::OK {
-                return Err(exchange.refusal(response).await);
+                return Err(exchange.rejection(response).await);
             }
             let (head, body) = response.into_parts();
             Ok((head.headers, exchange.read(body, BODY_LIMIT).await?))
         };
         match timeout(patience, exchange).await {
-            Ok(Ok(answer)) => Ok(answer),
+            Ok(Ok(reply)) => Ok(reply),
             Ok(Err(error @ (ExchangeError::Dial(_) | ExchangeError::Http(_)))) => {
                 Err(FetchError::Unreachable { url: url.to_owned(), reason: error.to_string() })
             }
-            Ok(Err(error)) => Err(FetchError::Answer { url: url.to_owned(), reason: error.to_string() }),
+            Ok(Err(error)) => Err(FetchError::Reply { url: url.to_owned(), reason: error.to_string() }),
             Err(_) => {
                 let reason = ExchangeError::Timeout.to_string();
                 Err(FetchError::Unreachable { url: url.to_owned(), reason })

@@ -19,7 +19,7 @@ use crate::shared::Shared;
 use crate::url::PeerUrl;
 
 /// The maximum size of a response to a message.
-const ANSWER_LIMIT: usize = 64 << 10;
+const RESPONSE_LIMIT: usize = 64 << 10;
 /// The maximum size of the headers of a response.
 const HEADER_LIMIT: usize = 64 << 10;
 
@@ -131,9 +131,9 @@ where
     }
 
     /// Reads an error response and returns the error.
-    pub(crate) async fn refusal(&mut self, response: Response<Incoming>) -> ExchangeError {
+    pub(crate) async fn rejection(&mut self, response: Response<Incoming>) -> ExchangeError {
         let (head, body) = response.into_parts();
-        match self.read(body, ANSWER_LIMIT).await {
+        match self.read(body, RESPONSE_LIMIT).await {
             Ok(body) => match error_from_response(head.status, &head.headers, &body) {
                 // A proxy that denies a request answers 403 too, and that must not stop this member. Only
                 // members send a cluster id.

@@ -22,7 +22,7 @@ pub struct PeerHashKvRequest {
 
 /// The response.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct HashKvAnswer {
+pub struct HashKvReply {
     /// The member that sent the response, and its current state.
     #[serde(default)]
     pub header: HashKvHeader,
@@ -79,16 +79,16 @@ impl PeerClient {
         url: &str,
         revision: i64,
         patience: Duration,
-    ) -> Result<HashKvAnswer, HashKvError> {
-        let answer = |reason: String| FetchError::Answer { url: url.to_owned(), reason };
-        let question =
-            serde_json::to_vec(&PeerHashKvRequest { revision }).map_err(|error| answer(error.to_string()))?;
+    ) -> Result<HashKvReply, HashKvError> {
+        let invalid = |reason: String| FetchError::Reply { url: url.to_owned(), reason };
+        let question = serde_json::to_vec(&PeerHashKvRequest { revision })
+            .map_err(|error| invalid(error.to_string()))?;
         match self.ask(url, HASH_KV_PATH, question.into(), patience).await {
-            Ok((_, body)) => Ok(serde_json::from_slice(&body).map_err(|error| answer(error.to_string()))?),
-            Err(FetchError::Answer { reason, .. }) if reason.contains("has been compacted") => {
+            Ok((_, body)) => Ok(serde_json::from_slice(&body).map_err(|error| invalid(error.to_string()))?),
+            Err(FetchError::Reply { reason, .. }) if reason.contains("has been compacted") => {
                 Err(HashKvError::Compacted)
             }
-            Err(FetchError::Answer { reason, .. }) if reason.contains("is a future revision") => {
+            Err(FetchError::Reply { reason, .. }) if reason.contains("is a future revision") => {
                 Err(HashKvError::FutureRevision)
             }
             Err(error) => Err(error.into()),

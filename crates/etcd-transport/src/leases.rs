@@ -26,7 +26,7 @@ const PROTOBUF: &str = "application/protobuf";
 /// The maximum size of a request. It has only lease ids and a flag.
 const QUESTION_LIMIT: usize = 64 << 10;
 /// The maximum size of a response. Members of this server do not request the keys of a lease, because they know them.
-const ANSWER_LIMIT: usize = 64 << 10;
+const RESPONSE_LIMIT: usize = 64 << 10;
 
 /// Handles the requests on the leader.
 #[async_trait]
@@ -35,7 +35,7 @@ pub trait LeaseNode: Send + Sync + 'static {
     ///
     /// # Errors
     /// If the lease was not renewed.
-    async fn renew(&self, id: i64) -> Result<i64, LeaseRefusal>;
+    async fn renew(&self, id: i64) -> Result<i64, LeaderLeaseError>;
 
     /// Like [`LeaseNode::renew`], but returns `None` if the renewal would fail or wait for other members.
     async fn try_renew(&self, id: i64) -> Option<i64>;
@@ -45,13 +45,13 @@ pub trait LeaseNode: Send + Sync + 'static {
     ///
     /// # Errors
     /// If the time is not known.
-    async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaseRefusal>;
+    async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaderLeaseError>;
 }
 
 /// The reason why the requested member cannot answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum LeaseRefusal {
+pub enum LeaderLeaseError {
     /// The lease does not exist.
     #[error("lease not found")]
     NotFound,

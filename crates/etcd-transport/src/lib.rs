@@ -77,9 +77,9 @@ mod version;
 
 pub use client::{FetchError, PeerClient, Versions};
 pub use codec::{DecodeError, Decoder, Encoder, StreamKind};
-pub use hash_kv::{HASH_KV_PATH, HashKvAnswer, HashKvError, HashKvHeader, PeerHashKvRequest};
+pub use hash_kv::{HASH_KV_PATH, HashKvError, HashKvHeader, HashKvReply, PeerHashKvRequest};
 pub use identity::Identity;
-pub use leases::{LeaseClient, LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes};
+pub use leases::{LeaderLeaseError, LeaseClient, LeaseNode, LeaseRequestError, lease_routes};
 pub use node::{Node, ReceiveError, SnapshotFormat, SnapshotSource};
 pub use options::Options;
 pub use peer::{PeerFailure, PeerStatus};

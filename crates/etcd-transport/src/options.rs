@@ -46,7 +46,7 @@ pub struct Options {
     /// A snapshot fails if it makes no progress for this time. Its total time is not limited.
     pub snapshot_stall: Duration,
     /// The time limit for the response after the last byte of a snapshot.
-    pub snapshot_answer: Duration,
+    pub snapshot_response: Duration,
     /// The pause after a failed snapshot, before Raft may send the next one. It doubles with each failure, up
     /// to 16 times this value.
     pub snapshot_retry: Duration,
@@ -98,7 +98,7 @@ impl Default for Options {
             snapshot_sends: 2,
             snapshot_receives: 2,
             snapshot_stall: Duration::from_secs(30),
-            snapshot_answer: Duration::from_secs(120),
+            snapshot_response: Duration::from_secs(120),
             snapshot_retry: Duration::from_secs(1),
             probe_interval: Duration::from_secs(4),
             max_remotes: 32,

@@ -18,7 +18,7 @@ use crate::url::{PeerUrl, UrlError};
 pub const PROMOTE_PATH: &str = "/members/promote/";
 
 /// The maximum size of a response. It is enough for several thousand members.
-const ANSWER_LIMIT: usize = 1 << 20;
+const RESPONSE_LIMIT: usize = 1 << 20;
 
 /// The error of promoting a learner.
 #[derive(Debug, thiserror::Error)]
@@ -64,7 +64,7 @@ impl PeerClient {
         let answered = async {
             let (mut exchange, response) = self.send(&peer, request, patience).await?;
             let (head, body) = response.into_parts();
-            Ok::<_, ExchangeError>((head.status, exchange.read(body, ANSWER_LIMIT).await?))
+            Ok::<_, ExchangeError>((head.status, exchange.read(body, RESPONSE_LIMIT).await?))
         };
         match timeout(patience, answered).await {
             Ok(Ok((status, body))) => parse_response(status, &body),

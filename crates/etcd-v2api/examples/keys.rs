@@ -30,7 +30,7 @@ impl Local {
 
 #[async_trait]
 impl V2 for Local {
-    fn refusal(&self) -> Option<&'static str> {
+    fn rejection(&self) -> Option<&'static str> {
         None
     }
 

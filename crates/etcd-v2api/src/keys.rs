@@ -17,7 +17,7 @@ use crate::{Shared, WriteError, disallowed, json, path, wait};
 
 const METHODS: &[&str] = &["HEAD", "GET", "PUT", "POST", "DELETE"];
 
-pub(super) async fn answer(State(shared): State<Arc<Shared>>, request: Request) -> Response {
+pub(super) async fn handle(State(shared): State<Arc<Shared>>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     if let Some(response) = disallowed(&parts.method, METHODS) {
         return response;
@@ -44,7 +44,7 @@ async fn parse(
     body: Body,
 ) -> Result<KeyRequest, Error> {
     // Checked first, because a form may be large.
-    if let Some(reason) = shared.keys.refusal() {
+    if let Some(reason) = shared.keys.rejection() {
         return Err(Error::of_request(Code::Unauthorized, reason));
     }
     let has_form = matches!(*method, Method::PUT | Method::POST);
@@ -107,9 +107,9 @@ async fn respond(shared: &Arc<Shared>, method: &Method, request: KeyRequest) -> 
 }
 
 /// The index, whether a key was created, and the body.
-type Answer = (u64, bool, String);
+type Reply = (u64, bool, String);
 
-async fn get(shared: &Shared, key: &str, recursive: bool, quorum: bool) -> Result<Answer, WriteError> {
+async fn get(shared: &Shared, key: &str, recursive: bool, quorum: bool) -> Result<Reply, WriteError> {
     if quorum {
         shared.replica.linearize().await?;
     }

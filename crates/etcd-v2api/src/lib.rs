@@ -54,7 +54,7 @@ pub fn fuzz_form(data: &[u8]) {
 pub trait V2: Send + Sync + 'static {
     /// Returns the reason why the v2 API is not available. It does not support users, so it is disabled while
     /// authentication is enabled.
-    fn refusal(&self) -> Option<&'static str>;
+    fn rejection(&self) -> Option<&'static str>;
 
     /// Returns the keys according to this member.
     fn view(&self) -> View;
@@ -142,15 +142,15 @@ pub fn router(
 ) -> Router {
     let listings = Semaphore::new(options.max_listings.max(1));
     let shared = Arc::new(Shared { replica, keys, options, listings, requests });
-    // These handlers check [`V2::refusal`] themselves, because their errors have another format.
+    // These handlers check [`V2::rejection`] themselves, because their errors have another format.
     let keys = Router::new()
-        .route("/v2/keys", any(keys::answer))
-        .route("/v2/keys/", any(keys::answer))
-        .route("/v2/keys/{*key}", any(keys::answer));
+        .route("/v2/keys", any(keys::handle))
+        .route("/v2/keys/", any(keys::handle))
+        .route("/v2/keys/{*key}", any(keys::handle));
     Router::new()
-        .route("/v2/members", any(members::answer))
-        .route("/v2/members/", any(members::answer))
-        .route("/v2/members/{*id}", any(members::answer))
+        .route("/v2/members", any(members::handle))
+        .route("/v2/members/", any(members::handle))
+        .route("/v2/members/{*id}", any(members::handle))
         .route("/v2/machines", any(members::machines))
         .route("/v2/stats/self", any(stats::own))
         .route("/v2/stats/leader", any(stats::leader))
@@ -163,7 +163,7 @@ pub fn router(
 
 /// Refuses all requests while authentication is enabled, because the v2 API cannot identify users.
 async fn check_auth_is_disabled(State(shared): State<Arc<Shared>>, request: Request, next: Next) -> Response {
-    match shared.keys.refusal() {
+    match shared.keys.rejection() {
         Some(reason) => message(StatusCode::UNAUTHORIZED, reason),
         None => next.run(request).await,
     }

@@ -39,7 +39,7 @@ impl<'a> MemberJson<'a> {
     }
 }
 
-pub(super) async fn answer(
+pub(super) async fn handle(
     State(shared): State<Arc<Shared>>,
     method: Method,
     uri: Uri,

@@ -39,7 +39,7 @@ pub(super) async fn change(
     } else {
         change_one(shared, method, which, headers, body).await
     };
-    outcome.unwrap_or_else(|refusal| *refusal)
+    outcome.unwrap_or_else(|error| *error)
 }
 
 type Outcome = Result<Response, Box<Response>>;
@@ -53,7 +53,7 @@ async fn add(shared: &Shared, headers: &HeaderMap, body: Body) -> Outcome {
             *response.status_mut() = StatusCode::CREATED;
             Ok(response)
         }
-        Err(error) => Err(refusal(&error, None)),
+        Err(error) => Err(rejection(&error, None)),
     }
 }
 
@@ -77,7 +77,7 @@ async fn change_one(
     };
     match shared.replica.change_members(&Caller::Anonymous, change).await {
         Ok(_members) => Ok(StatusCode::NO_CONTENT.into_response()),
-        Err(error) => Err(refusal(&error, Some(id))),
+        Err(error) => Err(rejection(&error, Some(id))),
     }
 }
 
@@ -101,7 +101,7 @@ async fn peer_urls(shared: &Shared, headers: &HeaderMap, body: Body) -> Result<U
 
 /// Returns the response for an error. Status and text are those of etcd. But for internal errors, the text contains
 /// the reason.
-fn refusal(error: &MembersError, id: Option<MemberId>) -> Box<Response> {
+fn rejection(error: &MembersError, id: Option<MemberId>) -> Box<Response> {
     let id = id.map(|id| id.to_string()).unwrap_or_default();
     let (status, text) = match error {
         MembersError::Refused(refused @ (ChangeError::IdExists | ChangeError::PeerUrlExists)) => {

@@ -60,7 +60,7 @@ async fn next(mut waiting: Waiting) -> io::Result<Option<(Bytes, Waiting)>> {
             event = tokio::time::timeout(waiting.interval, waiting.events.recv()) => Some(event),
             Ok(()) = waiting.auth_revision.changed() => None,
         };
-        if waiting.guard.keys.refusal().is_some() {
+        if waiting.guard.keys.rejection().is_some() {
             return Err(io::Error::other("authentication was turned on"));
         }
         if let Some(event) = event {

@@ -34,7 +34,7 @@ pub(crate) fn round(hub: &Inner) -> Round {
     let work = |core: &mut Core| {
         core.has_work().then(|| {
             core.add_postponed();
-            core.answer_progress_waits();
+            core.complete_progress_waits();
             core.remove_closed()
         })
     };

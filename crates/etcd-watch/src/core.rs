@@ -142,7 +142,7 @@ impl Core {
         if start > current {
             consumer.future_starts.insert((start, slot));
         }
-        self.wakers.extend(consumer.outbox.push_answer(Response::Created { id, revision: current }));
+        self.wakers.extend(consumer.outbox.push_response(Response::Created { id, revision: current }));
         if is_past {
             self.lagging += 1;
             consumer.lagging += 1;
@@ -159,16 +159,16 @@ impl Core {
         } else if !consumer.compacted.remove(&id) {
             return false;
         }
-        self.answer(stream, Response::Canceled { id, revision: current });
+        self.respond(stream, Response::Canceled { id, revision: current });
         true
     }
 
-    /// Removes the watchers of a stream for which `refusal` returns a reason. Drops their queued events, and queues the
+    /// Removes the watchers of a stream for which `rejection` returns a reason. Drops their queued events, and queues the
     /// reasons.
     pub(crate) fn cancel_unauthorized(
         &mut self,
         stream: usize,
-        refusal: impl Fn(&[u8], &[u8]) -> Option<Cow<'static, str>>,
+        rejection: impl Fn(&[u8], &[u8]) -> Option<Cow<'static, str>>,
         current: i64,
     ) -> HashSet<i64> {
         let refused: Vec<_> = self.streams[stream]
@@ -176,7 +176,7 @@ impl Core {
             .iter()
             .filter_map(|(id, slot)| {
                 let (key, end) = self.watchers[*slot].spec.range.bounds();
-                Some((*id, *slot, refusal(key, end)?))
+                Some((*id, *slot, rejection(key, end)?))
             })
             .collect();
         let ids: HashSet<i64> = refused.iter().map(|(id, ..)| *id).collect();
@@ -185,13 +185,13 @@ impl Core {
         }
         for (id, slot, reason) in refused {
             self.remove(slot);
-            self.answer(stream, Response::Revoked { id, reason, revision: current });
+            self.respond(stream, Response::Revoked { id, reason, revision: current });
         }
         ids
     }
 
-    pub(crate) fn answer(&mut self, stream: usize, response: Response) {
-        self.wakers.extend(self.streams[stream].outbox.push_answer(response));
+    pub(crate) fn respond(&mut self, stream: usize, response: Response) {
+        self.wakers.extend(self.streams[stream].outbox.push_response(response));
     }
 
     /// Gives a commit to the synced watchers. If that is too much work, they read it from the store later.
@@ -215,7 +215,7 @@ impl Core {
         }
         matched.clear();
         self.matched = matched;
-        self.answer_commit_waits();
+        self.complete_commit_waits();
     }
 
     /// Finds the watchers that want each event. Returns `Break` if there are too many to visit.
@@ -261,7 +261,7 @@ impl Core {
                 self.streams[watcher.stream].lagging += 1;
             }
         }
-        self.answer_commit_waits();
+        self.complete_commit_waits();
     }
 
     /// Returns whether the hub's thread has something to do.

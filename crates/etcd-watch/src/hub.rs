@@ -207,8 +207,8 @@ impl Inner {
     }
 
     pub(crate) fn bounds(&self) -> Bounds {
-        let Options { stream_bytes: bytes, stream_answers: answers, all_bytes, .. } = self.options;
-        Bounds { bytes, answers, all_bytes }
+        let Options { stream_bytes: bytes, stream_answers: responses, all_bytes, .. } = self.options;
+        Bounds { bytes, responses, all_bytes }
     }
 
     pub(crate) fn end(&self) -> Option<End> {

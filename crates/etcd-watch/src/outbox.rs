@@ -31,7 +31,7 @@ pub(crate) struct Bounds {
     /// Size of events, in bytes.
     pub(crate) bytes: usize,
     /// Number of answers to requests.
-    pub(crate) answers: usize,
+    pub(crate) responses: usize,
     /// Size of the events in all queues of the hub, in bytes. Beyond it, a queue only accepts events if its consumer
     /// waits for them.
     pub(crate) all_bytes: usize,
@@ -80,7 +80,7 @@ struct Queue {
     /// Size of the events that the consumer has taken and is still processing, in bytes.
     taken: usize,
     events: usize,
-    answers: usize,
+    request_responses: usize,
     waker: Option<Waker>,
     /// Whether events were refused since the consumer last read the queue.
     was_full: bool,
@@ -128,12 +128,12 @@ impl Outbox {
     }
 
     /// Queues an answer to a request. If too many answers are waiting, the stream ends.
-    pub(crate) fn push_answer(&self, response: Response) -> Option<Waker> {
+    pub(crate) fn push_response(&self, response: Response) -> Option<Waker> {
         let mut queue = self.queue.lock();
-        if queue.answers >= self.bounds.answers {
+        if queue.request_responses >= self.bounds.responses {
             queue.end.get_or_insert(End::Overflow);
         } else {
-            queue.answers += 1;
+            queue.request_responses += 1;
             queue.responses.push_back(response);
         }
         queue.waker.take()
@@ -188,7 +188,7 @@ impl Outbox {
         }
         mem::swap(&mut queue.responses, batch);
         queue.taken = mem::take(&mut queue.bytes);
-        queue.answers = 0;
+        queue.request_responses = 0;
         self.pending.remove(mem::take(&mut queue.events), 0);
         (Poll::Ready(Ok(())), was_full)
     }

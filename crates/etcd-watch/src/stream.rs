@@ -56,7 +56,7 @@ impl Stream {
     /// Queues the response that a watcher was refused.
     pub fn refuse(&self, reason: Cow<'static, str>) {
         let revision = self.revision();
-        self.hub.locked(|core| core.answer(self.number, Response::Refused { reason, revision }));
+        self.hub.locked(|core| core.respond(self.number, Response::Refused { reason, revision }));
     }
 
     /// Removes a watcher, and queues a response. Returns false if there is no watcher with this id. A watcher
@@ -68,17 +68,17 @@ impl Stream {
         was_there
     }
 
-    /// Removes all watchers for which `refusal` returns a reason. Its arguments are the key and the range end of the
+    /// Removes all watchers for which `error` returns a reason. Its arguments are the key and the range end of the
     /// request. Drops the queued events of these watchers, and queues the reasons. Returns the ids: the caller must
     /// drop the events that it has already taken.
     ///
-    /// `refusal` must be fast, because commits wait for it.
+    /// `error` must be fast, because commits wait for it.
     pub fn cancel_unauthorized(
         &self,
-        refusal: impl Fn(&[u8], &[u8]) -> Option<Cow<'static, str>>,
+        error: impl Fn(&[u8], &[u8]) -> Option<Cow<'static, str>>,
     ) -> HashSet<i64> {
         let revision = self.revision();
-        let removed = self.hub.locked(|core| core.cancel_unauthorized(self.number, refusal, revision));
+        let removed = self.hub.locked(|core| core.cancel_unauthorized(self.number, error, revision));
         self.hub.forget(removed.len());
         removed
     }

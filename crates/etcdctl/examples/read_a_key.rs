@@ -13,10 +13,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let key = arguments.next().ok_or("usage: read_a_key KEY ENDPOINT…")?;
     let client = Client::new(Settings::new(&arguments.collect::<Vec<_>>()));
     let request = RangeRequest { key: key.into(), ..RangeRequest::default() };
-    let answer = client.call(&calls::RANGE, request).await?;
+    let response = client.call(&calls::RANGE, request).await?;
     let printer = Printer { format: Format::Json, hex: false };
     let text = printer
-        .print(&Reply::Range { answer, values_only: false })
+        .print(&Reply::Range { response, values_only: false })
         .map_err(|failure| format!("{failure:?}"))?;
     std::io::stdout().write_all(&text)?;
     Ok(())

@@ -9,7 +9,7 @@ use crate::status::Status;
 pub(crate) const FORMATS: [&str; 5] = ["fields", "json", "protobuf", "simple", "table"];
 
 /// A result in all formats.
-struct Answer {
+struct Reply {
     titles: &'static [&'static str],
     cells: Vec<String>,
     fields: Vec<(&'static str, String)>,
@@ -28,7 +28,7 @@ pub(crate) fn check(format: &str) -> Result<(), Failure> {
 /// etcd `etcdutl/etcdutl/printer.go`.
 pub(crate) fn print_status(status: &Status, format: &str) -> Result<(), Failure> {
     let Status { hash, revision, total_key, total_size, version } = status;
-    let answer = Answer {
+    let response = Reply {
         titles: &["HASH", "REVISION", "TOTAL KEYS", "TOTAL SIZE", "VERSION"],
         cells: vec![
             format!("{hash:x}"),
@@ -47,14 +47,14 @@ pub(crate) fn print_status(status: &Status, format: &str) -> Result<(), Failure>
         json: serde_json::to_string(status)
             .unwrap_or_else(|error| unreachable!("numbers and a text as JSON: {error}")),
     };
-    print(&answer, format, "snapshot.Status")
+    print(&response, format, "snapshot.Status")
 }
 
 /// # Source
 /// etcd `etcdutl/etcdutl/printer.go`.
 pub(crate) fn print_hash(hash: &HashKv, format: &str) -> Result<(), Failure> {
     let HashKv { hash, compact_revision, hash_revision } = hash;
-    let answer = Answer {
+    let response = Reply {
         titles: &["HASH", "HASH REVISION", "COMPACT REVISION"],
         cells: vec![hash.to_string(), hash_revision.to_string(), compact_revision.to_string()],
         fields: vec![
@@ -66,20 +66,22 @@ pub(crate) fn print_hash(hash: &HashKv, format: &str) -> Result<(), Failure> {
             r#"{{"hash":{hash},"hashRevision":{hash_revision},"compactRevision":{compact_revision}}}"#
         ),
     };
-    print(&answer, format, "etcdutl.HashKV")
+    print(&response, format, "etcdutl.HashKV")
 }
 
-fn print(answer: &Answer, format: &str, name: &str) -> Result<(), Failure> {
+fn print(response: &Reply, format: &str, name: &str) -> Result<(), Failure> {
     match format {
-        "simple" => screen::print_line(answer.cells.join(", ")),
-        "json" => screen::print_line(&answer.json),
-        "table" => screen::print(table::draw(answer.titles, std::slice::from_ref(&answer.cells)).as_bytes()),
-        "fields" => answer
+        "simple" => screen::print_line(response.cells.join(", ")),
+        "json" => screen::print_line(&response.json),
+        "table" => {
+            screen::print(table::draw(response.titles, std::slice::from_ref(&response.cells)).as_bytes())
+        }
+        "fields" => response
             .fields
             .iter()
             .try_for_each(|(name, value)| screen::print_line(format_args!("\"{name}\" : {value}"))),
         _ => {
-            let values: Vec<&str> = answer.fields.iter().map(|(_, value)| value.as_str()).collect();
+            let values: Vec<&str> = response.fields.iter().map(|(_, value)| value.as_str()).collect();
             let text = format!("marshal unsupported for type {name} ({{{}}})", values.join(" "));
             Err(Failure::new(Code::BadFeature, text))
         }

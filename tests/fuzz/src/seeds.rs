@@ -127,7 +127,7 @@ pub(crate) fn gateway_request() -> Vec<Vec<u8>> {
     (0..20_u8).flat_map(|number| texts.map(|text| [&[number], text.as_bytes()].concat())).collect()
 }
 
-pub(crate) fn gateway_answer() -> Vec<Vec<u8>> {
+pub(crate) fn gateway_response() -> Vec<Vec<u8>> {
     let pair = mvccpb::KeyValue { key: "k\u{1}<".into(), value: "v".into(), ..Default::default() };
     let range = pb::RangeResponse { kvs: vec![pair], count: 1, more: true, ..Default::default() };
     let bytes = range.encode_to_vec();

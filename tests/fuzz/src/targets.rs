@@ -24,7 +24,7 @@ pub const TARGETS: &[Target] = &[
     Target { name: "messages", run: messages, seeds: seeds::messages },
     Target { name: "grpc_body", run: etcd_api::fuzz::grpc_body, seeds: seeds::grpc_body },
     Target { name: "gateway_request", run: etcd_api::fuzz::gateway_request, seeds: seeds::gateway_request },
-    Target { name: "gateway_answer", run: etcd_api::fuzz::gateway_answer, seeds: seeds::gateway_answer },
+    Target { name: "gateway_answer", run: etcd_api::fuzz::gateway_response, seeds: seeds::gateway_response },
     Target { name: "v2_form", run: etcd_v2api::fuzz_form, seeds: seeds::v2_form },
     Target { name: "v2_path", run: v2_path, seeds: seeds::v2_path },
     Target { name: "arguments", run: arguments, seeds: seeds::arguments },
@@ -37,8 +37,8 @@ pub const TARGETS: &[Target] = &[
     Target { name: "bolt", run: bolt::file, seeds: bolt::seeds },
     Target { name: "rows", run: rows::rows, seeds: rows::seeds },
     Target { name: "v2_rows", run: rows::v2_rows, seeds: rows::v2_seeds },
-    Target { name: "discovery_v2", run: etcd_discovery::fuzz::v2_answer, seeds: members::v2_seeds },
-    Target { name: "discovery_v3", run: etcd_discovery::fuzz::v3_answer, seeds: members::v3_seeds },
+    Target { name: "discovery_v2", run: etcd_discovery::fuzz::v2_response, seeds: members::v2_seeds },
+    Target { name: "discovery_v3", run: etcd_discovery::fuzz::v3_response, seeds: members::v3_seeds },
     Target { name: "dns", run: etcd_dns::fuzz::answer, seeds: members::dns_seeds },
     Target { name: "pem", run: pem::pem, seeds: pem::none },
     Target { name: "crl", run: pem::crl, seeds: pem::none },
@@ -140,7 +140,7 @@ fn arguments(data: &[u8]) {
     let none = |_: &std::path::Path| Err(std::io::ErrorKind::NotFound.into());
     let outcome = etcd_config::parse_with(arguments.iter().map(OsString::from), variables, none);
     if let Err(failure) = outcome {
-        assert!(!failure.mistakes.is_empty(), "a failure has a reason");
+        assert!(!failure.errors.is_empty(), "a failure has a reason");
     }
 }
 
@@ -148,7 +148,7 @@ fn config_file(data: &[u8]) {
     let text = String::from_utf8_lossy(data).into_owned();
     let arguments = ["--config-file=x"].map(OsString::from);
     if let Err(failure) = etcd_config::parse_with(arguments, [], |_| Ok(text)) {
-        assert!(!failure.mistakes.is_empty(), "a failure has a reason");
+        assert!(!failure.errors.is_empty(), "a failure has a reason");
     }
 }
 

@@ -52,7 +52,7 @@ macro_rules! tests {
 }
 
 tests! {
-    wal peer_messages peer_appends log_entry membership_change messages grpc_body gateway_request gateway_answer
+    wal peer_messages peer_appends log_entry membership_change messages grpc_body gateway_request gateway_response
     v2_form v2_path arguments config_file urls versions token_options jwt snapshot bolt rows v2_rows
     discovery_v2 discovery_v3 dns pem crl certificate
 }

@@ -51,11 +51,11 @@ impl Browser {
             .spawn()
             .expect("a shell can be run");
         let requests = child.stdin.take().expect("its input is a pipe");
-        let answers = BufReader::new(child.stdout.take().expect("its output is a pipe"));
+        let responses = BufReader::new(child.stdout.take().expect("its output is a pipe"));
         let (sender, messages) = channel();
         std::thread::spawn(move || {
             let parsed =
-                answers.split(0).map_while(Result::ok).map_while(|text| serde_json::from_slice(&text).ok());
+                responses.split(0).map_while(Result::ok).map_while(|text| serde_json::from_slice(&text).ok());
             for message in parsed {
                 if sender.send(message).is_err() {
                     return;
@@ -75,8 +75,8 @@ impl Browser {
     /// # Panics
     /// If the page cannot be loaded.
     pub fn go(&mut self, url: &str) {
-        let answer = self.ask("Page.navigate", json!({ "url": url }));
-        assert_eq!(answer["errorText"], Value::Null, "{url}");
+        let response = self.ask("Page.navigate", json!({ "url": url }));
+        assert_eq!(response["errorText"], Value::Null, "{url}");
         self.wait_for("document.readyState === 'complete' && location.href !== 'about:blank'");
     }
 
@@ -86,9 +86,9 @@ impl Browser {
     /// If the expression throws an error or does not finish before the deadline.
     pub fn run(&mut self, expression: &str) -> Value {
         let request = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
-        let answer = self.ask("Runtime.evaluate", request);
-        assert_eq!(answer["exceptionDetails"], Value::Null, "{expression}");
-        answer["result"]["value"].clone()
+        let response = self.ask("Runtime.evaluate", request);
+        assert_eq!(response["exceptionDetails"], Value::Null, "{expression}");
+        response["result"]["value"].clone()
     }
 
     /// Waits until a JavaScript expression is true.

@@ -63,8 +63,8 @@ impl TestCluster {
         let seen = self.0.wait("every member to have the same revision", |members| {
             let mut seen = Vec::new();
             for member in members {
-                let answer = runtime.block_on(hash_kv(member.spec().client_url(), 0))?;
-                seen.push((answer.revision, answer.compacted, answer.hash));
+                let response = runtime.block_on(hash_kv(member.spec().client_url(), 0))?;
+                seen.push((response.revision, response.compacted, response.hash));
             }
             let same =
                 seen.iter().all(|(revision, compacted, _)| (*revision, *compacted) == (seen[0].0, seen[0].1));
@@ -162,10 +162,10 @@ pub struct KeyHash {
 /// If the member does not answer, or does not have this revision.
 pub async fn hash_kv(url: String, revision: i64) -> Result<KeyHash, String> {
     let mut client = MaintenanceClient::connect(url).await.map_err(|error| error.to_string())?;
-    let answer = client.hash_kv(HashKvRequest { revision }).await.map_err(|error| error.to_string())?;
-    let answer = answer.into_inner();
+    let response = client.hash_kv(HashKvRequest { revision }).await.map_err(|error| error.to_string())?;
+    let response = response.into_inner();
     // Go's etcd has the revision of the hash since 3.6. Until then it is that of the header.
-    let known = answer.hash_revision;
-    let revision = if known == 0 { answer.header.unwrap_or_default().revision } else { known };
-    Ok(KeyHash { revision, compacted: answer.compact_revision, hash: answer.hash })
+    let known = response.hash_revision;
+    let revision = if known == 0 { response.header.unwrap_or_default().revision } else { known };
+    Ok(KeyHash { revision, compacted: response.compact_revision, hash: response.hash })
 }

@@ -26,7 +26,7 @@ enum Api {
 
 /// The result of one run of `etcdctl`.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct Reply {
     /// Exit code.
     pub code: Option<i32>,
     /// Standard output.
@@ -74,7 +74,7 @@ impl Ctl {
     /// # Panics
     /// If it cannot be started.
     #[must_use]
-    pub fn run(&self, arguments: &[&str]) -> Answer {
+    pub fn run(&self, arguments: &[&str]) -> Reply {
         self.run_with_input(arguments, "")
     }
 
@@ -83,7 +83,7 @@ impl Ctl {
     /// # Panics
     /// If it cannot be started.
     #[must_use]
-    pub fn run_with_input(&self, arguments: &[&str], input: &str) -> Answer {
+    pub fn run_with_input(&self, arguments: &[&str], input: &str) -> Reply {
         self.output(arguments, input).into()
     }
 
@@ -140,9 +140,9 @@ impl Ctl {
     /// If it fails.
     #[must_use]
     pub fn ok(&self, arguments: &[&str]) -> String {
-        let answer = self.run(arguments);
-        assert_eq!(answer.code, Some(0), "etcdctl {arguments:?}: {answer:?}");
-        answer.stdout
+        let response = self.run(arguments);
+        assert_eq!(response.code, Some(0), "etcdctl {arguments:?}: {response:?}");
+        response.stdout
     }
 
     /// Runs it and returns the line of standard error that begins with `Error: `, without this prefix.
@@ -151,10 +151,10 @@ impl Ctl {
     /// If it succeeds, or fails without such a line.
     #[must_use]
     pub fn error(&self, arguments: &[&str]) -> String {
-        let answer = self.run(arguments);
-        assert_eq!(answer.code, Some(1), "etcdctl {arguments:?}: {answer:?}");
-        let line = answer.stderr.lines().find_map(|line| line.strip_prefix("Error: "));
-        line.unwrap_or_else(|| panic!("etcdctl {arguments:?}: {answer:?}")).to_owned()
+        let response = self.run(arguments);
+        assert_eq!(response.code, Some(1), "etcdctl {arguments:?}: {response:?}");
+        let line = response.stderr.lines().find_map(|line| line.strip_prefix("Error: "));
+        line.unwrap_or_else(|| panic!("etcdctl {arguments:?}: {response:?}")).to_owned()
     }
 
     /// Runs it with `--write-out=json`, and parses the output.
@@ -168,7 +168,7 @@ impl Ctl {
     }
 }
 
-impl From<Output> for Answer {
+impl From<Output> for Reply {
     fn from(output: Output) -> Self {
         let stderr = String::from_utf8_lossy(&output.stderr);
         let lines = stderr.lines().filter(|line| !line.starts_with('{'));

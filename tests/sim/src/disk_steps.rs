@@ -130,7 +130,7 @@ impl Live {
             self.apply_jobs.push_back(ApplyJob::Entries(output.committed));
         }
         self.apply_jobs.extend(output.snapshots.into_iter().map(ApplyJob::Snapshot));
-        output.read_states.into_iter().for_each(|state| self.barrier.answer(state));
+        output.read_states.into_iter().for_each(|state| self.barrier.respond(state));
     }
 
     fn write(&mut self, rounds: Vec<Persist>, packets: &mut Vec<Packet>) -> Result<(), Failed> {

@@ -156,8 +156,8 @@ impl TokenService {
     /// # Errors
     /// If the service does not create it.
     pub fn token(&self, size: &str) -> Result<String, ServiceError> {
-        let answer = ureq::get(format!("{}/new?size={size}", self.url)).call();
-        let url = answer.and_then(|mut answer| answer.body_mut().read_to_string());
+        let response = ureq::get(format!("{}/new?size={size}", self.url)).call();
+        let url = response.and_then(|mut response| response.body_mut().read_to_string());
         url.map_err(|error| ServiceError::NoToken { reason: error.to_string() })
     }
 }
@@ -177,8 +177,8 @@ fn start_healthy(
             let lines = crate::last_lines(&launch.log, 5).join("\n");
             return Ok(Err(ServiceError::Ended { status, lines }));
         }
-        let answer = ureq::get(format!("{url}/health")).call();
-        answer.map(|_| Ok(())).map_err(|error| error.to_string())
+        let response = ureq::get(format!("{url}/health")).call();
+        response.map(|_| Ok(())).map_err(|error| error.to_string())
     })??;
     Ok(process)
 }

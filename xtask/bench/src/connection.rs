@@ -73,7 +73,7 @@ pub(crate) struct Client {
 /// A stream of renewals with one request at a time.
 struct Renewals {
     requests: mpsc::Sender<LeaseKeepAliveRequest>,
-    answers: Streaming<LeaseKeepAliveResponse>,
+    responses: Streaming<LeaseKeepAliveResponse>,
 }
 
 impl Clone for Client {
@@ -141,12 +141,13 @@ impl Client {
                 // Sent before the stream is opened, because a server may send its headers only with the first
                 // response.
                 requests.try_send(request).map_err(|_| tonic::Status::internal("the channel is full"))?;
-                let answers = self.lease.lease_keep_alive(ReceiverStream::new(receiver)).await?.into_inner();
-                Renewals { requests, answers }
+                let responses =
+                    self.lease.lease_keep_alive(ReceiverStream::new(receiver)).await?.into_inner();
+                Renewals { requests, responses }
             }
         };
-        match renewals.answers.message().await? {
-            Some(answer) if answer.id == id && answer.ttl > 0 => {
+        match renewals.responses.message().await? {
+            Some(response) if response.id == id && response.ttl > 0 => {
                 self.renewals = Some(renewals);
                 Ok(())
             }

@@ -50,7 +50,7 @@ struct Shared {
     /// Limits the puts in flight.
     window: Semaphore,
     /// Whether a put is in flight only until it is answered.
-    ends_with_answer: bool,
+    ends_with_response: bool,
     /// Has a permit for each put whose events have arrived.
     delivered: Semaphore,
     /// Number of puts before the round.
@@ -74,7 +74,7 @@ pub(crate) fn measure(
         sent: (0..puts).map(|_| AtomicU64::new(0)).collect(),
         left: (0..puts).map(count).collect(),
         window: Semaphore::new(usize::try_from(load.clients)?),
-        ends_with_answer: streams.is_some(),
+        ends_with_response: streams.is_some(),
         delivered: Semaphore::new(0),
         warm_up: load.warm_up,
     });
@@ -176,7 +176,7 @@ async fn put(
     let now = u64::try_from(shared.base.elapsed().as_nanos()).unwrap_or(u64::MAX);
     shared.sent[index(number)].store(now, Ordering::Relaxed);
     client.call(Call::Put(request)).await.context("a put failed")?;
-    if shared.ends_with_answer {
+    if shared.ends_with_response {
         shared.window.add_permits(1);
     }
     Ok(())
@@ -267,7 +267,7 @@ async fn follow(
             }
             if shared.left[index(number)].fetch_sub(1, Ordering::Relaxed) == 1 {
                 shared.delivered.add_permits(1);
-                if !shared.ends_with_answer {
+                if !shared.ends_with_response {
                     shared.window.add_permits(1);
                 }
             }

@@ -12,7 +12,7 @@ use crate::grpc::{Rpc, leader_is_lost, requires_leader};
 use crate::replica::ExclusivePermit;
 use crate::serve::Remote;
 use crate::slots::{Owner, Slot};
-use crate::{Answer, Caller, Credentials, Deferred, Error, Replica};
+use crate::{Caller, Credentials, Deferred, Error, Replica, Reply};
 
 /// A gRPC call from a connection, the JSON gateway or this process. Cloning it is cheap.
 #[derive(Clone)]
@@ -85,12 +85,12 @@ impl Call {
     /// The errors of the request, and `TooManyRequests` if there is no free slot in time.
     pub(crate) async fn complete<T: Send + 'static>(
         &self,
-        answer: impl Future<Output = Result<Answer<T>, Error>>,
+        response: impl Future<Output = Result<Reply<T>, Error>>,
     ) -> Result<T, Error> {
-        match answer.await? {
-            Answer::Ready(answer) => Ok(answer),
+        match response.await? {
+            Reply::Ready(response) => Ok(response),
             // Boxed, because it is rare.
-            Answer::Deferred(deferred) => Box::pin(self.create(deferred)).await,
+            Reply::Deferred(deferred) => Box::pin(self.create(deferred)).await,
         }
     }
 
@@ -117,7 +117,7 @@ impl Call {
             true => Some(ExclusivePermit::new(self.turns.take(self.owner()).await?)),
             false => None,
         };
-        Ok((turn, self.large_answers.take(self.owner()).await?))
+        Ok((turn, self.large_responses.take(self.owner()).await?))
     }
 
     /// Returns the parts that all calls share.
@@ -138,17 +138,17 @@ impl Call {
     }
 
     /// Fills the header of a response now, or when it is created.
-    pub(crate) fn fill_answer<M: Send + 'static>(
+    pub(crate) fn fill_response<M: Send + 'static>(
         &self,
-        answer: Answer<M>,
+        response: Reply<M>,
         header: fn(&mut M) -> &mut Option<ResponseHeader>,
-    ) -> Answer<M> {
-        match answer {
-            Answer::Ready(mut message) => {
+    ) -> Reply<M> {
+        match response {
+            Reply::Ready(mut message) => {
                 self.fill(header(&mut message));
-                Answer::Ready(message)
+                Reply::Ready(message)
             }
-            deferred @ Answer::Deferred(_) => {
+            deferred @ Reply::Deferred(_) => {
                 let replica = Arc::clone(&self.replica);
                 deferred.map(move |mut message| {
                     fill(&*replica, header(&mut message));

@@ -15,22 +15,22 @@ use crate::body::RequestBody;
 use crate::grpc::Body;
 use crate::http::text;
 
-/// Passes a request to `answer`. The body counts for the limit `room` until the response is complete.
+/// Passes a request to `handle`. The body counts for the limit `room` until the response is complete.
 pub(super) async fn count<F: Future<Output = Response<Body>>>(
     room: &FairLimit,
     remote: Remote,
     request: Request<RequestBody>,
-    answer: impl FnOnce(Request<RequestBody>) -> F,
+    handle: impl FnOnce(Request<RequestBody>) -> F,
 ) -> Response<Body> {
     if request.body().is_end_stream() {
-        return answer(request).await;
+        return handle(request).await;
     }
     let share = Arc::new(room.begin(remote.ip()));
     let counted =
         |body| RequestBody::Local(axum::body::Body::new(Counted { body, share: Arc::clone(&share) }));
     tokio::select! {
         biased;
-        answer = answer(request.map(counted)) => answer,
+        response = handle(request.map(counted)) => response,
         () = share.ended() => text(StatusCode::TOO_MANY_REQUESTS, &format!("{}\n", Error::TooManyRequests)).map(Body::http),
     }
 }
@@ -87,23 +87,23 @@ mod tests {
     #[tokio::test]
     async fn bodies_count_for_the_limit_until_they_are_answered() {
         let room = FairLimit::new(100, Duration::ZERO);
-        let answer = async |pieces: usize, size: usize| {
+        let handle = async |pieces: usize, size: usize| {
             let pieces = stream::iter(vec![Bytes::from(vec![0; size]); pieces]);
             let pieces = pieces.map(|piece| Ok::<_, axum::BoxError>(Frame::data(piece)));
             let body = axum::body::Body::new(StreamBody::new(pieces));
-            let answer = count(&room, Remote::Unix, Request::new(body.into()), |request| async {
+            let response = count(&room, Remote::Unix, Request::new(body.into()), |request| async {
                 let status = match request.into_body().collect().await {
                     Ok(body) => format!("{} bytes, {} in use", body.to_bytes().len(), room.used()),
                     Err(error) => error.to_string(),
                 };
                 text(StatusCode::OK, &status).map(Body::http)
             });
-            let body = answer.await.into_body().collect().await.expect("an answer").to_bytes();
+            let body = response.await.into_body().collect().await.expect("an answer").to_bytes();
             String::from_utf8_lossy(&body).into_owned()
         };
-        assert_eq!(answer(3, 30).await, "90 bytes, 90 in use");
+        assert_eq!(handle(3, 30).await, "90 bytes, 90 in use");
         assert_eq!(room.used(), 0);
-        assert_eq!(answer(4, 30).await, "etcdserver: too many requests");
+        assert_eq!(handle(4, 30).await, "etcdserver: too many requests");
         assert_eq!(room.used(), 0);
     }
 }

@@ -26,10 +26,10 @@ pub(super) enum Route {
 }
 
 impl Route {
-    pub(super) async fn answer(self) -> Response<Body> {
+    pub(super) async fn handle(self) -> Response<Body> {
         match self {
-            Self::Grpc { call, headers, mut body } => call.rpc.answer(&call, &headers, &mut body).await,
-            Self::Http(answer) => answer.await,
+            Self::Grpc { call, headers, mut body } => call.rpc.handle(&call, &headers, &mut body).await,
+            Self::Http(response) => response.await,
             Self::Refused(status) => status.into_http(),
         }
     }
@@ -51,10 +51,10 @@ impl Api {
 }
 
 /// Ends the span when the response ends.
-pub(super) fn with_trace(answer: Response<Body>, traced: Option<Box<Traced>>) -> Response<Body> {
-    let Some(mut traced) = traced else { return answer };
-    traced.note(answer.headers());
-    answer.map(|body| body.traced(traced))
+pub(super) fn with_trace(response: Response<Body>, traced: Option<Box<Traced>>) -> Response<Body> {
+    let Some(mut traced) = traced else { return response };
+    traced.note(response.headers());
+    response.map(|body| body.traced(traced))
 }
 
 /// Answers a request with a router.

@@ -42,8 +42,8 @@ impl Call {
     ///
     /// # Errors
     /// The errors of [`crate::Accounts::permit`].
-    pub(crate) async fn permit_large(&self) -> Result<RequestReservation, Error> {
-        self.replica.permit(&self.caller, Access::User).await?;
+    pub(crate) async fn reserve_large(&self) -> Result<RequestReservation, Error> {
+        self.replica.authorize(&self.caller, Access::User).await?;
         Ok(RequestReservation::new(&self.large_requests, self.remote, SMALL))
     }
 
@@ -139,7 +139,7 @@ impl LimitedStreamReader {
         };
         let permit = move || -> Permit {
             let call = call.clone();
-            Box::pin(async move { call.permit_large().await })
+            Box::pin(async move { call.reserve_large().await })
         };
         Self { begin: Box::new(begin), permit: Box::new(permit), large: None }
     }
@@ -148,7 +148,7 @@ impl LimitedStreamReader {
     /// message.
     ///
     /// # Errors
-    /// The errors of [`Call::permit_large`], [`RequestReservation::count`], [`RequestReservation::wait`] and [`next_data`].
+    /// The errors of [`Call::reserve_large`], [`RequestReservation::count`], [`RequestReservation::wait`] and [`next_data`].
     pub(crate) async fn next(
         &mut self,
         body: &mut RequestBody,

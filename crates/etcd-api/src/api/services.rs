@@ -63,8 +63,8 @@ impl Api {
         }
         match self.services {
             ServiceSet::Grpc => {
-                let answer = plain::text(StatusCode::NOT_FOUND, NO_HTTP_HERE).map(Body::http);
-                Route::Http(Box::pin(std::future::ready(answer)))
+                let response = plain::text(StatusCode::NOT_FOUND, NO_HTTP_HERE).map(Body::http);
+                Route::Http(Box::pin(std::future::ready(response)))
             }
             ServiceSet::Metrics => Route::Http(Box::pin(route(self.http.clone(), request))),
             ServiceSet::All | ServiceSet::Http => {
@@ -76,19 +76,19 @@ impl Api {
     /// Answers plain HTTP requests, which may come from a browser.
     async fn web(self, request: Request<RequestBody>, client: Client) -> Response<Body> {
         // The host name is only checked without TLS.
-        if let Some(answer) = self.shared.access.answer(&request, client.is_tls) {
-            return answer;
+        if let Some(reply) = self.shared.access.handle(&request, client.is_tls) {
+            return reply;
         }
         let origin = request.headers().get(http::header::ORIGIN).cloned();
         let shared = Arc::clone(&self.shared);
         let mut response = if shared.options.gateway && gateway::is_gateway_path(request.uri().path()) {
-            gateway::answer(self, request, &client).await
+            gateway::handle(self, request, &client).await
         } else {
             let router = self.http.clone();
             counted::count(&shared.large_requests, client.remote, request, |request| route(router, request))
                 .await
         };
-        shared.access.permit(origin.as_ref(), response.headers_mut());
+        shared.access.allow_origin(origin.as_ref(), response.headers_mut());
         response
     }
 

@@ -23,7 +23,7 @@ const LONG_RANGES: usize = 64;
 
 /// The maximum number of concurrent responses that are completely in memory, without small ones. Each has up to 64
 /// MiB, and the same again while it is sent. So they need at most 1 GiB.
-const LARGE_ANSWERS: usize = 8;
+const LARGE_RESPONSES: usize = 8;
 
 /// The parts that all calls share.
 pub(crate) struct Shared {
@@ -41,7 +41,7 @@ pub(crate) struct Shared {
     pub(super) open_streams: FairLimit,
     pub(crate) snapshots: FairSemaphore,
     pub(crate) long_ranges: FairSemaphore,
-    pub(crate) large_answers: FairSemaphore,
+    pub(crate) large_responses: FairSemaphore,
     /// The only slot for requests that run one after another.
     pub(crate) turns: FairSemaphore,
     /// Cancelled when all streams must end.
@@ -65,7 +65,7 @@ impl Shared {
             open_streams: open_stream::limit(options.max_stream_bytes),
             snapshots: FairSemaphore::new(SNAPSHOTS),
             long_ranges: FairSemaphore::new(LONG_RANGES),
-            large_answers: FairSemaphore::new(LARGE_ANSWERS),
+            large_responses: FairSemaphore::new(LARGE_RESPONSES),
             turns: FairSemaphore::new(1),
             closing: CancellationToken::new(),
             access: AccessRules::new(&options.cors, &options.host_whitelist),

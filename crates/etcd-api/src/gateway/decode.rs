@@ -15,7 +15,7 @@ use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
 use etcd_proto::prost::encoding::{WireType, encode_key, encode_varint};
 use etcd_proto::schema::{Field, Kind, Message};
 
-use super::scan::{self, Mistake};
+use super::scan::{self, SyntaxError};
 use super::value::{ValueType, elements, members, text, value_type};
 
 /// The maximum depth of nested messages. The protobuf decoder accepts 100.
@@ -25,7 +25,7 @@ const MAX_DEPTH: usize = 64;
 ///
 /// # Errors
 /// If the value does not match the message. The text is for the client.
-pub(super) fn message(schema: &Message, json: &[u8], out: &mut Vec<u8>) -> Result<(), Mistake> {
+pub(super) fn message(schema: &Message, json: &[u8], out: &mut Vec<u8>) -> Result<(), SyntaxError> {
     let whole = json.trim_ascii();
     let has_password = schema.fields.iter().any(|field| field.name == "password");
     Decoder { whole, has_password }.message(schema, whole, 0, out)
@@ -39,10 +39,16 @@ struct Decoder<'a> {
 }
 
 impl Decoder<'_> {
-    fn message(&self, schema: &Message, json: &[u8], depth: usize, out: &mut Vec<u8>) -> Result<(), Mistake> {
+    fn message(
+        &self,
+        schema: &Message,
+        json: &[u8],
+        depth: usize,
+        out: &mut Vec<u8>,
+    ) -> Result<(), SyntaxError> {
         self.expect(ValueType::Object, json)?;
         if depth >= MAX_DEPTH {
-            return Err(Mistake(format!("more than {MAX_DEPTH} levels of nested messages")));
+            return Err(SyntaxError(format!("more than {MAX_DEPTH} levels of nested messages")));
         }
         let (mut seen, mut chosen) = (Vec::new(), Vec::new());
         for (key, value) in members(json) {
@@ -50,7 +56,7 @@ impl Decoder<'_> {
             let found = schema.fields.iter().find(|field| field.json_name == name || field.name == name);
             let Some(field) = found else { continue };
             if seen.contains(&field.number) {
-                return Err(self.mistake("", key, &format!("duplicate field {}", token(key))));
+                return Err(self.error("", key, &format!("duplicate field {}", token(key))));
             }
             seen.push(field.number);
             if value_type(value) == ValueType::Null {
@@ -60,7 +66,7 @@ impl Decoder<'_> {
                 if chosen.contains(&oneof) {
                     let reason =
                         format!("error parsing {}, oneof {}.{oneof} is already set", token(key), schema.name);
-                    return Err(self.mistake("", key, &reason));
+                    return Err(self.error("", key, &reason));
                 }
                 chosen.push(oneof);
             }
@@ -75,11 +81,11 @@ impl Decoder<'_> {
     }
 
     /// Appends a value of a field. Zeros are included, because they have a meaning in a `oneof`.
-    fn value(&self, field: &Field, json: &[u8], depth: usize, out: &mut Vec<u8>) -> Result<(), Mistake> {
+    fn value(&self, field: &Field, json: &[u8], depth: usize, out: &mut Vec<u8>) -> Result<(), SyntaxError> {
         let invalid = || {
             let (kind, name) = (kind_name(field.kind), field.json_name);
             let shown = if name == "name" { token(json) } else { self.shown(json) };
-            self.mistake("", json, &format!("invalid value for {kind} field {name}: {shown}"))
+            self.error("", json, &format!("invalid value for {kind} field {name}: {shown}"))
         };
         match (field.kind, value_type(json)) {
             (Kind::Message(schema), _) => {
@@ -110,15 +116,15 @@ impl Decoder<'_> {
         Ok(())
     }
 
-    fn text<'a>(&self, string: &'a [u8]) -> Result<Cow<'a, str>, Mistake> {
-        text(string).ok_or_else(|| self.mistake("syntax error ", string, "invalid UTF-8 in string"))
+    fn text<'a>(&self, string: &'a [u8]) -> Result<Cow<'a, str>, SyntaxError> {
+        text(string).ok_or_else(|| self.error("syntax error ", string, "invalid UTF-8 in string"))
     }
 
-    fn expect(&self, expected: ValueType, json: &[u8]) -> Result<(), Mistake> {
+    fn expect(&self, expected: ValueType, json: &[u8]) -> Result<(), SyntaxError> {
         if value_type(json) == expected {
             return Ok(());
         }
-        Err(self.mistake("syntax error ", json, &format!("unexpected token {}", self.shown(json))))
+        Err(self.error("syntax error ", json, &format!("unexpected token {}", self.shown(json))))
     }
 
     fn shown<'a>(&self, json: &'a [u8]) -> Cow<'a, str> {
@@ -126,12 +132,12 @@ impl Decoder<'_> {
     }
 
     /// Returns an error with the line and the column of `part`.
-    fn mistake(&self, kind: &str, part: &[u8], reason: &str) -> Mistake {
+    fn error(&self, kind: &str, part: &[u8], reason: &str) -> SyntaxError {
         let offset = part.as_ptr().addr().saturating_sub(self.whole.as_ptr().addr());
         let before = String::from_utf8_lossy(self.whole.get(..offset).unwrap_or_default());
         let line = before.matches('\n').count() + 1;
         let column = before.chars().rev().take_while(|letter| *letter != '\n').count() + 1;
-        Mistake(format!("proto: {kind}(line {line}:{column}): {reason}"))
+        SyntaxError(format!("proto: {kind}(line {line}:{column}): {reason}"))
     }
 }
 

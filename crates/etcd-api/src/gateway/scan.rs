@@ -10,7 +10,7 @@ const MAX_DEPTH: usize = 10_000;
 
 /// The reason why a text is not JSON.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Mistake(pub(super) String);
+pub(super) struct SyntaxError(pub(super) String);
 
 /// Scans one value.
 #[derive(Debug, Default)]
@@ -73,7 +73,7 @@ impl Scanner {
     ///
     /// # Errors
     /// If a character is not allowed. The text is that of Go.
-    pub(super) fn feed(&mut self, bytes: &[u8]) -> Result<Option<usize>, Mistake> {
+    pub(super) fn feed(&mut self, bytes: &[u8]) -> Result<Option<usize>, SyntaxError> {
         let mut at = 0;
         while let Some(&byte) = bytes.get(at) {
             // Most bytes are inside strings.
@@ -106,7 +106,7 @@ impl Scanner {
             )
     }
 
-    fn step(&mut self, byte: u8) -> Result<Step, Mistake> {
+    fn step(&mut self, byte: u8) -> Result<Step, SyntaxError> {
         let is_space = matches!(byte, b' ' | b'\t' | b'\r' | b'\n');
         match self.state {
             ScanState::Value
@@ -156,7 +156,7 @@ impl Scanner {
         }
     }
 
-    fn value(&mut self, byte: u8) -> Result<Step, Mistake> {
+    fn value(&mut self, byte: u8) -> Result<Step, SyntaxError> {
         self.began = true;
         let word = |word| Ok(Step::On(ScanState::Word { word, at: 1 }));
         match byte {
@@ -173,9 +173,9 @@ impl Scanner {
         }
     }
 
-    fn descend(&mut self, is_object: bool, state: ScanState) -> Result<Step, Mistake> {
+    fn descend(&mut self, is_object: bool, state: ScanState) -> Result<Step, SyntaxError> {
         if self.open.len() >= MAX_DEPTH {
-            return Err(Mistake("exceeded max depth".to_owned()));
+            return Err(SyntaxError("exceeded max depth".to_owned()));
         }
         self.open.push(is_object);
         Ok(Step::On(state))
@@ -190,7 +190,7 @@ impl Scanner {
         if self.open.is_empty() { Step::Last } else { Step::On(ScanState::Next) }
     }
 
-    fn next(&mut self, byte: u8) -> Result<Step, Mistake> {
+    fn next(&mut self, byte: u8) -> Result<Step, SyntaxError> {
         match (self.open.last(), byte) {
             (Some(true), b',') => Ok(Step::On(ScanState::Key)),
             (Some(true), b'}') | (Some(false), b']') => Ok(self.close()),
@@ -201,7 +201,7 @@ impl Scanner {
         }
     }
 
-    fn word(&self, word: &'static str, at: usize, byte: u8) -> Result<Step, Mistake> {
+    fn word(&self, word: &'static str, at: usize, byte: u8) -> Result<Step, SyntaxError> {
         let expected = word.as_bytes()[at];
         if byte != expected {
             return Err(unexpected(
@@ -213,7 +213,7 @@ impl Scanner {
     }
 
     /// Processes a byte after the beginning of a number. The first byte that cannot belong to the number ends it.
-    fn number(&mut self, byte: u8) -> Result<Step, Mistake> {
+    fn number(&mut self, byte: u8) -> Result<Step, SyntaxError> {
         let state = match (self.state, byte) {
             (ScanState::Minus, b'0') => ScanState::Zero,
             (ScanState::Minus, b'1'..=b'9') | (ScanState::Digits, b'0'..=b'9') => ScanState::Digits,
@@ -246,12 +246,12 @@ impl Scanner {
 ///
 /// # Errors
 /// If it is not. The text is that of Go.
-pub(super) fn check(text: &[u8]) -> Result<(), Mistake> {
+pub(super) fn check(text: &[u8]) -> Result<(), SyntaxError> {
     let mut scanner = Scanner::default();
     let end = match scanner.feed(text)? {
         Some(end) => end,
         None if scanner.is_complete_number() => text.len(),
-        None => return Err(Mistake("unexpected end of JSON input".to_owned())),
+        None => return Err(SyntaxError("unexpected end of JSON input".to_owned())),
     };
     match text[end..].iter().find(|byte| !byte.is_ascii_whitespace()) {
         None => Ok(()),
@@ -260,7 +260,7 @@ pub(super) fn check(text: &[u8]) -> Result<(), Mistake> {
 }
 
 /// Returns Go's error text, which contains the byte as a character.
-fn unexpected(byte: u8, place: &str) -> Mistake {
+fn unexpected(byte: u8, place: &str) -> SyntaxError {
     let mut text = String::from("invalid character '");
     match byte {
         b'\'' => text.push_str("\\'"),
@@ -278,7 +278,7 @@ fn unexpected(byte: u8, place: &str) -> Mistake {
     }
     text.push_str("' ");
     text.push_str(place);
-    Mistake(text)
+    SyntaxError(text)
 }
 
 #[cfg(test)]

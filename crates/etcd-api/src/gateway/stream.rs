@@ -29,17 +29,17 @@ impl Gateway {
             frame(method, first.as_deref().unwrap_or(b"{}"))?.into()
         };
         let (parts, body) = self.call(body).await.into_parts();
-        let mut answers =
+        let mut responses =
             JsonResponses { method, body, gathered: BytesMut::new(), headers: Some(parts.headers) };
-        let first = match answers.next().await {
+        let first = match responses.next().await {
             Some(Err(status)) => return Ok(stream_failure(&status)),
             None => return Ok(success(axum::body::Body::empty())),
             Some(Ok(line)) => Ok::<_, std::convert::Infallible>(Bytes::from(line)),
         };
-        let rest = stream::unfold(Some(answers), |answers| async {
-            let mut answers = answers?;
-            match answers.next().await? {
-                Ok(line) => Some((Ok(Bytes::from(line)), Some(answers))),
+        let rest = stream::unfold(Some(responses), |responses| async {
+            let mut responses = responses?;
+            match responses.next().await? {
+                Ok(line) => Some((Ok(Bytes::from(line)), Some(responses))),
                 Err(status) => Some((Ok(chunk(&status).into()), None)),
             }
         });
@@ -130,7 +130,7 @@ mod tests {
     use super::JsonResponses;
     use crate::grpc::Body;
 
-    fn answers(pieces: Vec<Frame<Bytes>>, headers: HeaderMap) -> JsonResponses {
+    fn responses(pieces: Vec<Frame<Bytes>>, headers: HeaderMap) -> JsonResponses {
         let method = METHODS.iter().find(|method| method.path == "/etcdserverpb.Lease/LeaseKeepAlive");
         let frames = stream::iter(pieces.into_iter().map(Ok::<_, axum::Error>));
         JsonResponses {
@@ -153,20 +153,21 @@ mod tests {
         let pieces = [&b"\0\0\0"[..], b"\0\x02\x18\x05\0\0\0\0\x02\x18", b"\x06"];
         let mut frames: Vec<_> = pieces.iter().map(|piece| Frame::data(Bytes::from_static(piece))).collect();
         frames.push(Frame::trailers(status("5")));
-        let mut answers = answers(frames, HeaderMap::new());
+        let mut responses = responses(frames, HeaderMap::new());
         for expected in ["{\"result\":{\"TTL\":\"5\"}}\n", "{\"result\":{\"TTL\":\"6\"}}\n"] {
-            let line = answers.next().await.expect("a line").expect("a message");
+            let line = responses.next().await.expect("a line").expect("a message");
             assert_eq!(String::from_utf8_lossy(&line), expected);
         }
-        let failed = answers.next().await.expect("an end").expect_err("a failure");
+        let failed = responses.next().await.expect("an end").expect_err("a failure");
         assert_eq!((failed.code() as i32, failed.message()), (5, "no luck"));
     }
 
     #[tokio::test]
     async fn a_call_without_messages_has_its_status_in_the_head() {
-        let failed = answers(Vec::new(), status("13")).next().await.expect("an end").expect_err("a failure");
+        let failed =
+            responses(Vec::new(), status("13")).next().await.expect("an end").expect_err("a failure");
         assert_eq!(failed.code() as i32, 13);
-        assert!(answers(Vec::new(), status("0")).next().await.is_none());
-        assert!(answers(vec![Frame::trailers(status("0"))], HeaderMap::new()).next().await.is_none());
+        assert!(responses(Vec::new(), status("0")).next().await.is_none());
+        assert!(responses(vec![Frame::trailers(status("0"))], HeaderMap::new()).next().await.is_none());
     }
 }

@@ -60,9 +60,9 @@ impl ResponseTranscoder {
         }
         let fields = Fields::new(self.schema);
         let pieces = stream::try_unfold(Some((self, fields)), |state| async {
-            let Some((mut answer, fields)) = state else { return Ok(None) };
-            let (json, fields) = answer.next_piece(fields).await?;
-            Ok::<_, Status>(Some((json, fields.map(|fields| (answer, fields)))))
+            let Some((mut response, fields)) = state else { return Ok(None) };
+            let (json, fields) = response.next_piece(fields).await?;
+            Ok::<_, Status>(Some((json, fields.map(|fields| (response, fields)))))
         });
         Ok(HttpBody::from_stream(pieces))
     }
@@ -170,8 +170,8 @@ mod tests {
             bytes.chunks(size).map(|piece| Frame::data(Bytes::copy_from_slice(piece))).collect();
         let frames = pieces.into_iter().chain([Frame::trailers(trailers)]).map(Ok::<_, axum::Error>);
         let body = Body::http(HttpBody::new(StreamBody::new(stream::iter(frames))));
-        let answer = ResponseTranscoder::new(method.response, Response::new(body)).into_json().await?;
-        let collected = answer.collect().await.map_err(cut_off)?;
+        let response = ResponseTranscoder::new(method.response, Response::new(body)).into_json().await?;
+        let collected = response.collect().await.map_err(cut_off)?;
         Ok(collected.to_bytes())
     }
 

@@ -42,7 +42,7 @@ pub(super) fn is_wanted(headers: &HeaderMap) -> bool {
 }
 
 /// Answers a request for a WebSocket, and serves it.
-pub(super) async fn answer(api: Api, mut parts: Parts, client: &Client) -> Response<Body> {
+pub(super) async fn handle(api: Api, mut parts: Parts, client: &Client) -> Response<Body> {
     if !api.permits_socket(&parts.headers) {
         return text(StatusCode::FORBIDDEN, "this origin is not allowed by --cors\n").map(Body::http);
     }
@@ -95,7 +95,7 @@ async fn relay(socket: WebSocket, api: Api, parts: Parts, remote: Remote) {
         }
     };
     let write = async {
-        let mut body = Box::pin(super::answer_call(api, request, remote)).await.into_body();
+        let mut body = Box::pin(super::handle_call(api, request, remote)).await.into_body();
         while let Some(Ok(frame)) = body.frame().await {
             let Ok(line) = frame.into_data() else { break };
             let Ok(text) = std::str::from_utf8(line.trim_ascii_end()) else { break };

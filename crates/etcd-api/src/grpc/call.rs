@@ -15,7 +15,7 @@ use http::{HeaderMap, HeaderValue, Response, header};
 use tokio::time::error::Elapsed;
 use tonic::{Code, Status};
 
-use super::deferred::{DeferredCall, answer_deferred};
+use super::deferred::{DeferredCall, handle_deferred};
 use super::rest::receive_rest;
 use super::started_call::StartedCall;
 use super::stream::produce;
@@ -24,7 +24,7 @@ use crate::api::Call;
 use crate::body::RequestBody;
 use crate::metrics::{Count, Handled};
 use crate::range::{SingleMessage, may_be_sent_in_parts};
-use crate::{Access, Answer, Error, RequestTimings, validate};
+use crate::{Access, Error, Reply, RequestTimings, validate};
 
 /// The usual size limit of an HTTP/2 frame. Up to this size, a request that has already arrived is not counted.
 const FRAME: usize = 16 << 10;
@@ -33,8 +33,8 @@ const FRAME: usize = 16 << 10;
 pub(crate) trait Unary: Message + Default {
     /// Whether the call waits for other clients. If it does, a long duration is not a problem of the server.
     const WAITS: bool = false;
-    /// The type of the response: a message or an [`Answer`].
-    type Answer: Reply;
+    /// The type of the response: a message or a [`Reply`].
+    type Reply: IntoReply;
 
     /// Returns whether a learner may answer the request.
     fn for_learner(&self) -> bool {
@@ -57,33 +57,33 @@ pub(crate) trait Unary: Message + Default {
     }
 
     /// Returns the number of keys in the response, or -1 if this is not known.
-    fn count(_answer: &<Self::Answer as Reply>::Message) -> i64 {
+    fn count(_response: &<Self::Reply as IntoReply>::Message) -> i64 {
         -1
     }
 
     /// Validates and executes the request.
-    fn run(self, call: &Call) -> impl Future<Output = Result<Self::Answer, Error>> + Send;
+    fn run(self, call: &Call) -> impl Future<Output = Result<Self::Reply, Error>> + Send;
 }
 
 /// The result of a call: a message, or a response that is created later.
-pub(crate) trait Reply: Send {
+pub(crate) trait IntoReply: Send {
     type Message: Message + 'static;
 
-    fn into_answer(self) -> Answer<Self::Message>;
+    fn into_reply(self) -> Reply<Self::Message>;
 }
 
-impl<M: Message + 'static> Reply for M {
+impl<M: Message + 'static> IntoReply for M {
     type Message = M;
 
-    fn into_answer(self) -> Answer<M> {
-        Answer::Ready(self)
+    fn into_reply(self) -> Reply<M> {
+        Reply::Ready(self)
     }
 }
 
-impl<M: Message + 'static> Reply for Answer<M> {
+impl<M: Message + 'static> IntoReply for Reply<M> {
     type Message = M;
 
-    fn into_answer(self) -> Self {
+    fn into_reply(self) -> Self {
         self
     }
 }
@@ -100,7 +100,7 @@ pub(crate) struct RequestSummary {
 ///
 /// The parameters are references, because each async function that owned them would store them again. The whole future
 /// is allocated for each call.
-pub(crate) async fn answer<U: Unary>(
+pub(crate) async fn handle<U: Unary>(
     call: &Call,
     headers: &HeaderMap,
     body: &mut RequestBody,
@@ -121,7 +121,7 @@ pub(crate) async fn answer<U: Unary>(
 /// calls.
 ///
 /// The size depends on the keys. So the range is first read like a small one, which needs no slot.
-pub(crate) async fn answer_range(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
+pub(crate) async fn handle_range(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
     let handled = call.metrics.rpcs().start(call.rpc);
     let started = Instant::now();
     let received = match receive_unary::<RangeRequest>(call, headers, body).await {
@@ -137,13 +137,13 @@ pub(crate) async fn answer_range(call: &Call, headers: &HeaderMap, body: &mut Re
             // Boxed, because large ranges would otherwise increase the future of all small ones.
             // The replica counts the responses that wait, as long as this exists.
             let DeferredCall { begun, make: _waiting, .. } = *deferred;
-            Box::pin(answer_in_parts(call, handled, request, begun)).await
+            Box::pin(handle_in_chunks(call, handled, request, begun)).await
         }
         (outcome, _) => end(call, handled, outcome).await,
     }
 }
 
-async fn answer_in_parts(
+async fn handle_in_chunks(
     call: &Call,
     handled: Handled<'_>,
     request: RangeRequest,
@@ -243,7 +243,7 @@ pub(crate) async fn receive<M: Message + Default>(
     let (for_learner, access) = rules(&request);
     call.admit(headers, for_learner)?;
     if matches!(access, Access::User | Access::Admin) {
-        call.replica.permit(&call.caller, access).await?;
+        call.replica.authorize(&call.caller, access).await?;
     }
     Ok(Received { request, size, timeout, _share: share })
 }
@@ -260,8 +260,8 @@ async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Resul
     // If the client has set no deadline, the timeout of the replica ends the call.
     let (outcome, delays) = RequestTimings::of(within(begun.left(), request.run(call)), cancelled).await;
     begun.delays = delays;
-    let answer = match outcome {
-        Ok(Ok(answer)) => answer.into_answer(),
+    let response = match outcome {
+        Ok(Ok(response)) => response.into_reply(),
         outcome => {
             let status = match outcome {
                 Ok(Err(error)) => error.into(),
@@ -273,13 +273,13 @@ async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Resul
             return Err(status);
         }
     };
-    match answer {
-        Answer::Ready(answer) => {
-            let frame = message::encode(&answer)?;
-            begun.record(call.shared(), Ok((frame.len(), U::count(&answer))));
+    match response {
+        Reply::Ready(response) => {
+            let frame = message::encode(&response)?;
+            begun.record(call.shared(), Ok((frame.len(), U::count(&response))));
             Ok(Done::Frame(frame))
         }
-        Answer::Deferred(deferred) => Ok(Done::Deferred(Box::new(DeferredCall::new::<U>(begun, deferred)))),
+        Reply::Deferred(deferred) => Ok(Done::Deferred(Box::new(DeferredCall::new::<U>(begun, deferred)))),
     }
 }
 
@@ -288,7 +288,7 @@ async fn end(call: &Call, handled: Handled<'_>, outcome: Result<Done, Status>) -
     match outcome {
         Ok(Done::Frame(frame)) => finish(handled, frame),
         // Boxed, because it is rare.
-        Ok(Done::Deferred(deferred)) => Box::pin(answer_deferred(call, handled, *deferred)).await,
+        Ok(Done::Deferred(deferred)) => Box::pin(handle_deferred(call, handled, *deferred)).await,
         Err(status) => refuse(handled, status),
     }
 }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use etcd_http::run_cpu_bound;
 use http::Response;
 
-use super::call::{Reply, Unary, refuse};
+use super::call::{IntoReply, Unary, refuse};
 use super::started_call::StartedCall;
 use super::stream::{Sink, produce};
 use super::{Body, message};
@@ -36,14 +36,14 @@ type MakeFrame = dyn FnOnce(&Sink, Option<ExclusivePermit>) -> Result<(Bytes, i6
 impl DeferredCall {
     pub(super) fn new<U: Unary>(
         begun: StartedCall,
-        deferred: Deferred<<U::Answer as Reply>::Message>,
+        deferred: Deferred<<U::Reply as IntoReply>::Message>,
     ) -> Self {
         let (has_changed, needs_turn) = (deferred.has_changed(), deferred.needs_turn());
         let make = move |sink: &Sink, turn| {
-            let answer = deferred.make(&|| sink.is_wanted(), turn)?;
-            let frame = run_cpu_bound(|| message::encode(&answer))
+            let response = deferred.make(&|| sink.is_wanted(), turn)?;
+            let frame = run_cpu_bound(|| message::encode(&response))
                 .map_err(|status| Error::Unknown(status.message().into()))?;
-            Ok((frame, U::count(&answer)))
+            Ok((frame, U::count(&response)))
         };
         Self { begun, make: Box::new(make), has_changed, needs_turn }
     }
@@ -67,7 +67,7 @@ impl DeferredCall {
 }
 
 /// Creates the response on another thread, as soon as there is a free slot.
-pub(super) async fn answer_deferred(
+pub(super) async fn handle_deferred(
     call: &Call,
     handled: Handled<'_>,
     deferred: DeferredCall,

@@ -92,12 +92,12 @@ mod tests {
     use http::HeaderValue;
     use http::header::CONTENT_TYPE;
     use http_body_util::BodyExt as _;
-    use tonic_health::pb::health_check_response::ServingStatus as Answer;
+    use tonic_health::pb::health_check_response::ServingStatus as Reply;
     use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 
     use super::*;
 
-    async fn answer(service: &HealthService) -> Option<Answer> {
+    async fn handle(service: &HealthService) -> Option<Reply> {
         let mut frame = vec![0; 5];
         HealthCheckRequest::default().encode(&mut frame).ok()?;
         let mut request = Request::new(RequestBody::Local(frame.into()));
@@ -111,15 +111,15 @@ mod tests {
     #[tokio::test]
     async fn a_member_that_stops_does_not_serve_again_after_a_defragmentation() {
         let service = HealthService::new();
-        assert_eq!(answer(&service).await, Some(Answer::Serving));
+        assert_eq!(handle(&service).await, Some(Reply::Serving));
         service.defragmentation_begins().await;
-        assert_eq!(answer(&service).await, Some(Answer::NotServing));
+        assert_eq!(handle(&service).await, Some(Reply::NotServing));
         service.defragmentation_ended().await;
-        assert_eq!(answer(&service).await, Some(Answer::Serving));
+        assert_eq!(handle(&service).await, Some(Reply::Serving));
 
         service.defragmentation_begins().await;
         service.set_serving(false).await;
         service.defragmentation_ended().await;
-        assert_eq!(answer(&service).await, Some(Answer::NotServing));
+        assert_eq!(handle(&service).await, Some(Reply::NotServing));
     }
 }

@@ -39,7 +39,7 @@ async fn receive_large(
     if call.rpc.access() == Access::Open {
         return Err(message.too_large(SMALL));
     }
-    let mut large = call.permit_large().await?;
+    let mut large = call.reserve_large().await?;
     let mut has_ended = false;
     while !has_ended {
         large.count(message.size())?;

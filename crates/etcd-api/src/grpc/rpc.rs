@@ -14,7 +14,7 @@ use etcd_proto::v3electionpb::{CampaignRequest, LeaderRequest, ProclaimRequest, 
 use etcd_proto::v3lockpb::{LockRequest, UnlockRequest};
 use http::{HeaderMap, Response};
 
-use super::{Body, answer, answer_range, answer_stream, health};
+use super::{Body, handle, handle_range, handle_stream, health};
 use crate::Access;
 use crate::api::Call;
 use crate::body::RequestBody;
@@ -88,7 +88,7 @@ macro_rules! rpcs {
             }
 
             /// Answers the call.
-            pub(crate) async fn answer(
+            pub(crate) async fn handle(
                 self,
                 call: &Call,
                 headers: &HeaderMap,
@@ -138,7 +138,7 @@ macro_rules! is_stream {
 // Each row contains the name, the type, the access level, the label in the metric of request durations, the function,
 // and the paths of the JSON gateway.
 //
-// The function of most unary calls is `answer` with the type of the request, which implements `Unary`. If a call has
+// The function of most unary calls is `response` with the type of the request, which implements `Unary`. If a call has
 // another name in the `.proto` file, this name is in parentheses.
 //
 // # Source
@@ -148,42 +148,42 @@ macro_rules! is_stream {
 rpcs! {
     "etcdserverpb.KV" {
         // The required permissions depend on the keys.
-        Range        unary          ByRequest  "Range"        answer_range                  ["/v3/kv/range"];
-        RangeStream  server_stream  ByRequest  -              answer_stream::<RangeStream>  [];
-        Put          unary          ByRequest  "Put"          answer::<PutRequest>          ["/v3/kv/put"];
-        DeleteRange  unary          ByRequest  "DeleteRange"  answer::<DeleteRangeRequest>  ["/v3/kv/deleterange"];
-        Txn          unary          ByRequest  "Txn"          answer::<TxnRequest>          ["/v3/kv/txn"];
-        Compact      unary          Admin      "Compaction"   answer::<CompactionRequest>   ["/v3/kv/compaction"];
+        Range        unary          ByRequest  "Range"        handle_range                  ["/v3/kv/range"];
+        RangeStream  server_stream  ByRequest  -              handle_stream::<RangeStream>  [];
+        Put          unary          ByRequest  "Put"          handle::<PutRequest>          ["/v3/kv/put"];
+        DeleteRange  unary          ByRequest  "DeleteRange"  handle::<DeleteRangeRequest>  ["/v3/kv/deleterange"];
+        Txn          unary          ByRequest  "Txn"          handle::<TxnRequest>          ["/v3/kv/txn"];
+        Compact      unary          Admin      "Compaction"   handle::<CompactionRequest>   ["/v3/kv/compaction"];
     }
 
     "etcdserverpb.Lease" {
         // The replica also checks the permissions for the keys of the lease.
-        LeaseGrant       unary        User  "LeaseGrant"   answer::<LeaseGrantRequest>       ["/v3/lease/grant"];
-        LeaseRevoke      unary        User  "LeaseRevoke"  answer::<LeaseRevokeRequest>      ["/v3/lease/revoke" "/v3/kv/lease/revoke"];
+        LeaseGrant       unary        User  "LeaseGrant"   handle::<LeaseGrantRequest>       ["/v3/lease/grant"];
+        LeaseRevoke      unary        User  "LeaseRevoke"  handle::<LeaseRevokeRequest>      ["/v3/lease/revoke" "/v3/kv/lease/revoke"];
         LeaseKeepAlive   bidi_stream  User  -              keep_alive                        ["/v3/lease/keepalive"];
-        LeaseTimeToLive  unary        User  -              answer::<LeaseTimeToLiveRequest>  ["/v3/lease/timetolive" "/v3/kv/lease/timetolive"];
-        LeaseLeases      unary        User  -              answer::<LeaseLeasesRequest>      ["/v3/lease/leases" "/v3/kv/lease/leases"];
+        LeaseTimeToLive  unary        User  -              handle::<LeaseTimeToLiveRequest>  ["/v3/lease/timetolive" "/v3/kv/lease/timetolive"];
+        LeaseLeases      unary        User  -              handle::<LeaseLeasesRequest>      ["/v3/lease/leases" "/v3/kv/lease/leases"];
     }
 
     "etcdserverpb.Cluster" {
-        MemberAdd      unary  Admin      -  answer::<MemberAddRequest>      ["/v3/cluster/member/add"];
-        MemberRemove   unary  Admin      -  answer::<MemberRemoveRequest>   ["/v3/cluster/member/remove"];
-        MemberUpdate   unary  Admin      -  answer::<MemberUpdateRequest>   ["/v3/cluster/member/update"];
+        MemberAdd      unary  Admin      -  handle::<MemberAddRequest>      ["/v3/cluster/member/add"];
+        MemberRemove   unary  Admin      -  handle::<MemberRemoveRequest>   ["/v3/cluster/member/remove"];
+        MemberUpdate   unary  Admin      -  handle::<MemberUpdateRequest>   ["/v3/cluster/member/update"];
         // Checked after a read barrier, with the users at that time.
-        MemberList     unary  ByRequest  -  answer::<MemberListRequest>     ["/v3/cluster/member/list"];
-        MemberPromote  unary  Admin      -  answer::<MemberPromoteRequest>  ["/v3/cluster/member/promote"];
+        MemberList     unary  ByRequest  -  handle::<MemberListRequest>     ["/v3/cluster/member/list"];
+        MemberPromote  unary  Admin      -  handle::<MemberPromoteRequest>  ["/v3/cluster/member/promote"];
     }
 
     "etcdserverpb.Maintenance" {
         // Raising and clearing alarms needs the role `root`.
-        Alarm             unary          User   "Alarm"  answer::<AlarmRequest>       ["/v3/maintenance/alarm"];
-        Status            unary          User   -        answer::<StatusRequest>      ["/v3/maintenance/status"];
-        Defragment        unary          Admin  -        answer::<DefragmentRequest>  ["/v3/maintenance/defragment"];
-        Hash              unary          Admin  -        answer::<HashRequest>        ["/v3/maintenance/hash"];
-        HashKv("HashKV")  unary          Admin  -        answer::<HashKvRequest>      ["/v3/maintenance/hashkv"];
-        Snapshot          server_stream  Admin  -        answer_stream::<Snapshot>    ["/v3/maintenance/snapshot"];
-        MoveLeader        unary          Admin  -        answer::<MoveLeaderRequest>  ["/v3/maintenance/transfer-leadership"];
-        Downgrade         unary          Admin  -        answer::<DowngradeRequest>   ["/v3/maintenance/downgrade"];
+        Alarm             unary          User   "Alarm"  handle::<AlarmRequest>       ["/v3/maintenance/alarm"];
+        Status            unary          User   -        handle::<StatusRequest>      ["/v3/maintenance/status"];
+        Defragment        unary          Admin  -        handle::<DefragmentRequest>  ["/v3/maintenance/defragment"];
+        Hash              unary          Admin  -        handle::<HashRequest>        ["/v3/maintenance/hash"];
+        HashKv("HashKV")  unary          Admin  -        handle::<HashKvRequest>      ["/v3/maintenance/hashkv"];
+        Snapshot          server_stream  Admin  -        handle_stream::<Snapshot>    ["/v3/maintenance/snapshot"];
+        MoveLeader        unary          Admin  -        handle::<MoveLeaderRequest>  ["/v3/maintenance/transfer-leadership"];
+        Downgrade         unary          Admin  -        handle::<DowngradeRequest>   ["/v3/maintenance/downgrade"];
     }
 
     "etcdserverpb.Watch" {
@@ -193,37 +193,37 @@ rpcs! {
 
     "etcdserverpb.Auth" {
         // Changes are checked after a read barrier, and again when the entry is applied.
-        AuthEnable            unary  ByRequest  "AuthEnable"                answer::<AuthEnableRequest>                ["/v3/auth/enable"];
-        AuthDisable           unary  ByRequest  "AuthDisable"               answer::<AuthDisableRequest>               ["/v3/auth/disable"];
-        AuthStatus            unary  Open       "AuthStatus"                answer::<AuthStatusRequest>                ["/v3/auth/status"];
-        Authenticate          unary  Open       "Authenticate"              answer::<AuthenticateRequest>              ["/v3/auth/authenticate"];
-        UserAdd               unary  ByRequest  "AuthUserAdd"               answer::<AuthUserAddRequest>               ["/v3/auth/user/add"];
-        UserGet               unary  ByRequest  "AuthUserGet"               answer::<AuthUserGetRequest>               ["/v3/auth/user/get"];
-        UserList              unary  ByRequest  "AuthUserList"              answer::<AuthUserListRequest>              ["/v3/auth/user/list"];
-        UserDelete            unary  ByRequest  "AuthUserDelete"            answer::<AuthUserDeleteRequest>            ["/v3/auth/user/delete"];
-        UserChangePassword    unary  ByRequest  "AuthUserChangePassword"    answer::<AuthUserChangePasswordRequest>    ["/v3/auth/user/changepw"];
-        UserGrantRole         unary  ByRequest  "AuthUserGrantRole"         answer::<AuthUserGrantRoleRequest>         ["/v3/auth/user/grant"];
-        UserRevokeRole        unary  ByRequest  "AuthUserRevokeRole"        answer::<AuthUserRevokeRoleRequest>        ["/v3/auth/user/revoke"];
-        RoleAdd               unary  ByRequest  "AuthRoleAdd"               answer::<AuthRoleAddRequest>               ["/v3/auth/role/add"];
-        RoleGet               unary  ByRequest  "AuthRoleGet"               answer::<AuthRoleGetRequest>               ["/v3/auth/role/get"];
-        RoleList              unary  ByRequest  "AuthRoleList"              answer::<AuthRoleListRequest>              ["/v3/auth/role/list"];
-        RoleDelete            unary  ByRequest  "AuthRoleDelete"            answer::<AuthRoleDeleteRequest>            ["/v3/auth/role/delete"];
-        RoleGrantPermission   unary  ByRequest  "AuthRoleGrantPermission"   answer::<AuthRoleGrantPermissionRequest>   ["/v3/auth/role/grant"];
-        RoleRevokePermission  unary  ByRequest  "AuthRoleRevokePermission"  answer::<AuthRoleRevokePermissionRequest>  ["/v3/auth/role/revoke"];
+        AuthEnable            unary  ByRequest  "AuthEnable"                handle::<AuthEnableRequest>                ["/v3/auth/enable"];
+        AuthDisable           unary  ByRequest  "AuthDisable"               handle::<AuthDisableRequest>               ["/v3/auth/disable"];
+        AuthStatus            unary  Open       "AuthStatus"                handle::<AuthStatusRequest>                ["/v3/auth/status"];
+        Authenticate          unary  Open       "Authenticate"              handle::<AuthenticateRequest>              ["/v3/auth/authenticate"];
+        UserAdd               unary  ByRequest  "AuthUserAdd"               handle::<AuthUserAddRequest>               ["/v3/auth/user/add"];
+        UserGet               unary  ByRequest  "AuthUserGet"               handle::<AuthUserGetRequest>               ["/v3/auth/user/get"];
+        UserList              unary  ByRequest  "AuthUserList"              handle::<AuthUserListRequest>              ["/v3/auth/user/list"];
+        UserDelete            unary  ByRequest  "AuthUserDelete"            handle::<AuthUserDeleteRequest>            ["/v3/auth/user/delete"];
+        UserChangePassword    unary  ByRequest  "AuthUserChangePassword"    handle::<AuthUserChangePasswordRequest>    ["/v3/auth/user/changepw"];
+        UserGrantRole         unary  ByRequest  "AuthUserGrantRole"         handle::<AuthUserGrantRoleRequest>         ["/v3/auth/user/grant"];
+        UserRevokeRole        unary  ByRequest  "AuthUserRevokeRole"        handle::<AuthUserRevokeRoleRequest>        ["/v3/auth/user/revoke"];
+        RoleAdd               unary  ByRequest  "AuthRoleAdd"               handle::<AuthRoleAddRequest>               ["/v3/auth/role/add"];
+        RoleGet               unary  ByRequest  "AuthRoleGet"               handle::<AuthRoleGetRequest>               ["/v3/auth/role/get"];
+        RoleList              unary  ByRequest  "AuthRoleList"              handle::<AuthRoleListRequest>              ["/v3/auth/role/list"];
+        RoleDelete            unary  ByRequest  "AuthRoleDelete"            handle::<AuthRoleDeleteRequest>            ["/v3/auth/role/delete"];
+        RoleGrantPermission   unary  ByRequest  "AuthRoleGrantPermission"   handle::<AuthRoleGrantPermissionRequest>   ["/v3/auth/role/grant"];
+        RoleRevokePermission  unary  ByRequest  "AuthRoleRevokePermission"  handle::<AuthRoleRevokePermissionRequest>  ["/v3/auth/role/revoke"];
     }
 
     "v3lockpb.Lock" {
         // These calls consist of reads, transactions and deletes, which are checked separately.
-        Lock    unary  ByRequest  -  answer::<LockRequest>    ["/v3/lock/lock"];
-        Unlock  unary  ByRequest  -  answer::<UnlockRequest>  ["/v3/lock/unlock"];
+        Lock    unary  ByRequest  -  handle::<LockRequest>    ["/v3/lock/lock"];
+        Unlock  unary  ByRequest  -  handle::<UnlockRequest>  ["/v3/lock/unlock"];
     }
 
     "v3electionpb.Election" {
-        Campaign  unary          ByRequest  -  answer::<CampaignRequest>  ["/v3/election/campaign"];
-        Proclaim  unary          ByRequest  -  answer::<ProclaimRequest>  ["/v3/election/proclaim"];
-        Leader    unary          ByRequest  -  answer::<LeaderRequest>    ["/v3/election/leader"];
+        Campaign  unary          ByRequest  -  handle::<CampaignRequest>  ["/v3/election/campaign"];
+        Proclaim  unary          ByRequest  -  handle::<ProclaimRequest>  ["/v3/election/proclaim"];
+        Leader    unary          ByRequest  -  handle::<LeaderRequest>    ["/v3/election/leader"];
         Observe   server_stream  ByRequest  -  observe                    ["/v3/election/observe"];
-        Resign    unary          ByRequest  -  answer::<ResignRequest>    ["/v3/election/resign"];
+        Resign    unary          ByRequest  -  handle::<ResignRequest>    ["/v3/election/resign"];
     }
 
     "grpc.health.v1.Health" {

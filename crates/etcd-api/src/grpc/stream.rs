@@ -50,7 +50,7 @@ pub(crate) trait ServerStream: 'static {
 
     /// Validates the request, and waits for everything that needs no slot. So a client without permission never has
     /// one.
-    fn permit(request: &Self::Request, call: &Call) -> impl Future<Output = Result<(), Error>> + Send;
+    fn authorize(request: &Self::Request, call: &Call) -> impl Future<Output = Result<(), Error>> + Send;
 
     /// Opens the data that the response contains. The call has a slot from now on.
     fn prepare(request: Self::Request, call: &Call) -> impl Future<Output = Result<Producer, Error>> + Send;
@@ -60,7 +60,7 @@ pub(crate) trait ServerStream: 'static {
 pub(crate) type Producer = Box<dyn FnOnce(&Sink) -> Result<(), Error> + Send>;
 
 /// Answers a call with a response stream.
-pub(crate) async fn answer_stream<S: ServerStream>(
+pub(crate) async fn handle_stream<S: ServerStream>(
     call: &Call,
     headers: &HeaderMap,
     body: &mut RequestBody,
@@ -96,7 +96,7 @@ async fn prepare<S: ServerStream>(
     let rules = |request: &S::Request| (S::for_learner(request), call.rpc.access());
     let received = receive(call, headers, body, rules).await?;
     let deadline = received.timeout.and_then(|timeout| started.checked_add(timeout));
-    S::permit(&received.request, call).await?;
+    S::authorize(&received.request, call).await?;
     let slot = S::slots(&received.request, call).take(call.owner()).await?;
     let producer = slot.prepare(S::prepare(received.request, call)).await?;
     Ok((slot, deadline, producer))

@@ -43,7 +43,7 @@ impl AccessRules {
 
     /// Returns the response if the request must not be processed further: the host name is not allowed, or it is a
     /// preflight request of a browser. With TLS (`encrypted`), the certificate already proves the host name.
-    pub(crate) fn answer<B>(&self, request: &Request<B>, encrypted: bool) -> Option<Response<Body>> {
+    pub(crate) fn handle<B>(&self, request: &Request<B>, encrypted: bool) -> Option<Response<Body>> {
         let host = host(request);
         if !encrypted && !self.hosts.has(host) {
             tracing::debug!(host, "rejecting HTTP request to prevent DNS rebinding attacks");
@@ -51,7 +51,7 @@ impl AccessRules {
         }
         (request.method() == Method::OPTIONS).then(|| {
             let mut response = StatusCode::OK.into_response().map(Body::http);
-            self.permit(request.headers().get(header::ORIGIN), response.headers_mut());
+            self.allow_origin(request.headers().get(header::ORIGIN), response.headers_mut());
             response
         })
     }
@@ -67,7 +67,7 @@ impl AccessRules {
     }
 
     /// Adds the headers that allow a browser to read the response.
-    pub(crate) fn permit(&self, origin: Option<&HeaderValue>, answer: &mut HeaderMap) {
+    pub(crate) fn allow_origin(&self, origin: Option<&HeaderValue>, response: &mut HeaderMap) {
         let allowed = if self.origins.are_all() {
             HeaderValue::from_static("*")
         } else {
@@ -77,9 +77,9 @@ impl AccessRules {
         };
         let methods = HeaderValue::from_static("POST, GET, OPTIONS, PUT, DELETE");
         let headers = HeaderValue::from_static("accept, content-type, authorization");
-        answer.insert(header::ACCESS_CONTROL_ALLOW_METHODS, methods);
-        answer.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, allowed);
-        answer.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, headers);
+        response.insert(header::ACCESS_CONTROL_ALLOW_METHODS, methods);
+        response.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, allowed);
+        response.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, headers);
     }
 }
 

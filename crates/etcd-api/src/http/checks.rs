@@ -101,18 +101,18 @@ pub(super) fn routes() -> Router<Arc<Shared>> {
             let check = std::slice::from_ref(check);
             router = router.route(
                 &path,
-                any(move |state, method, query| answer(state, method, query, probe, check, false)),
+                any(move |state, method, query| handle(state, method, query, probe, check, false)),
             );
         }
         router = router.route(
             &root,
-            any(move |state, method, query| answer(state, method, query, probe, probe.checks, true)),
+            any(move |state, method, query| handle(state, method, query, probe, probe.checks, true)),
         );
     }
     router
 }
 
-async fn answer(
+async fn handle(
     State(shared): State<Arc<Shared>>,
     method: Method,
     Query(query): Query<Vec<(String, String)>>,

@@ -22,7 +22,7 @@ struct Health {
     reason: String,
 }
 
-pub(super) async fn answer(
+pub(super) async fn handle(
     State(shared): State<Arc<Shared>>,
     method: Method,
     Query(query): Query<Vec<(String, String)>>,

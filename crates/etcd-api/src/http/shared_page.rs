@@ -28,14 +28,14 @@ struct Last {
     /// The page with gzip, after the first request for that.
     compressed: Option<Bytes>,
     /// The number of requests when the page was begun. It is the response to all of them.
-    answers: u64,
+    responses: u64,
     /// The end of the pause.
     pause_until: Instant,
 }
 
 impl Default for Last {
     fn default() -> Self {
-        Self { page: Err(fmt::Error), compressed: None, answers: 0, pause_until: Instant::now() }
+        Self { page: Err(fmt::Error), compressed: None, responses: 0, pause_until: Instant::now() }
     }
 }
 
@@ -61,19 +61,19 @@ impl SharedPage {
     ) -> Result<Bytes, fmt::Error> {
         let number = self.requests.fetch_add(1, Ordering::SeqCst) + 1;
         let mut last = Arc::clone(&self.last).lock_owned().await;
-        let is_current = last.answers >= number;
+        let is_current = last.responses >= number;
         if !is_current {
             tokio::time::sleep_until(last.pause_until.into()).await;
         } else if encoding == Encoding::Identity || last.compressed.is_some() {
             return last.encoded(encoding);
         }
-        let answers = self.requests.load(Ordering::SeqCst);
+        let responses = self.requests.load(Ordering::SeqCst);
         // The thread holds the lock, so there is only one even if the clients disconnect.
         let building = tokio::task::spawn_blocking(move || {
             let begun = Instant::now();
             if !is_current {
                 *last =
-                    Last { page: build().map(Bytes::from), compressed: None, answers, pause_until: begun };
+                    Last { page: build().map(Bytes::from), compressed: None, responses, pause_until: begun };
             }
             let page = last.encoded(encoding);
             let took: Duration = begun.elapsed();

@@ -30,7 +30,7 @@ struct RaftStatus {
     applied: u64,
 }
 
-pub(super) async fn answer(State(shared): State<Arc<Shared>>) -> Response {
+pub(super) async fn handle(State(shared): State<Arc<Shared>>) -> Response {
     let (member_view, status) = (shared.replica.member_view(), shared.replica.status());
     let is_leader = member_view.leader == member_view.member_id.get();
     let vars = Vars {

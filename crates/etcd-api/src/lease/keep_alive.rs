@@ -33,7 +33,7 @@ const CHUNK: usize = 16 << 10;
 pub(crate) async fn keep_alive(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
     let ongoing = call.metrics.ongoing(call.rpc);
     let admitted = match call.admit(headers, false) {
-        Ok(()) => call.replica.permit(&call.caller, call.rpc.access()).await,
+        Ok(()) => call.replica.authorize(&call.caller, call.rpc.access()).await,
         refused => refused,
     };
     let memory = match admitted.and_then(|()| call.open_stream()) {

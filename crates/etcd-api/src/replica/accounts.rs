@@ -21,19 +21,19 @@ pub trait Accounts: Send + Sync + 'static {
     /// # Errors
     /// If the caller does not have it: `InvalidAuthToken`, `UserEmpty`, `UserNotFound` or `PermissionDenied`, as in
     /// etcd.
-    async fn permit(&self, caller: &Caller, access: Access) -> Result<(), Error>;
+    async fn authorize(&self, caller: &Caller, access: Access) -> Result<(), Error>;
 
     /// Checks that the caller may watch a range. The key is never empty. The range end is the one of the request.
     ///
     /// # Errors
     /// If it may not. Clients get [`Error::PermissionDenied`], except for errors about the token.
-    async fn permit_watch(&self, caller: &Caller, create: &WatchCreateRequest) -> Result<(), Error>;
+    async fn authorize_watch(&self, caller: &Caller, create: &WatchCreateRequest) -> Result<(), Error>;
 
-    /// Repeats the check of [`Accounts::permit_watch`] with the current users and roles. `caller` is the result of
+    /// Repeats the check of [`Accounts::authorize_watch`] with the current users and roles. `caller` is the result of
     /// [`Accounts::for_stream`]. Commits wait for this method, so it must be fast.
     ///
     /// # Errors
-    /// The errors of `permit_watch`.
+    /// The errors of `authorize_watch`.
     fn recheck_watch(&self, caller: &Caller, key: &[u8], range_end: &[u8]) -> Result<(), Error>;
 
     /// Returns the caller for a long call: a user instead of a token, because the token may expire during the call.

@@ -146,31 +146,31 @@ impl<'a> Encoder<'a> {
 
     /// Returns the message of a response without events.
     fn plain(&self, response: &Response) -> WatchResponse {
-        let answer = |revision, watch_id| WatchResponse {
+        let reply = |revision, watch_id| WatchResponse {
             header: Some(ResponseHeader { revision, ..self.header }),
             watch_id,
             ..WatchResponse::default()
         };
         match response {
-            Response::Created { id, revision } => WatchResponse { created: true, ..answer(*revision, *id) },
+            Response::Created { id, revision } => WatchResponse { created: true, ..reply(*revision, *id) },
             Response::Refused { reason, revision } => WatchResponse {
                 created: true,
                 canceled: true,
                 cancel_reason: reason.clone().into_owned(),
-                ..answer(*revision, ALL_WATCHERS)
+                ..reply(*revision, ALL_WATCHERS)
             },
-            Response::Canceled { id, revision } => WatchResponse { canceled: true, ..answer(*revision, *id) },
+            Response::Canceled { id, revision } => WatchResponse { canceled: true, ..reply(*revision, *id) },
             Response::Revoked { id, reason, revision } => WatchResponse {
                 canceled: true,
                 cancel_reason: reason.clone().into_owned(),
-                ..answer(*revision, *id)
+                ..reply(*revision, *id)
             },
             // As in etcd, the header has no revision here.
             Response::Compacted { id, compact_revision } => {
                 let compact_revision = *compact_revision;
-                WatchResponse { canceled: true, compact_revision, ..answer(0, *id) }
+                WatchResponse { canceled: true, compact_revision, ..reply(0, *id) }
             }
-            Response::Progress { id, revision } => answer(*revision, *id),
+            Response::Progress { id, revision } => reply(*revision, *id),
             _ => WatchResponse::default(),
         }
     }

@@ -86,9 +86,9 @@ impl Session {
         let notify = create.progress_notify;
         let created = loop {
             let revision = *self.auth_revision.borrow();
-            let owner = match self.permit(&create).await {
+            let owner = match self.authorize(&create).await {
                 Ok(owner) => owner,
-                Err(error) => return self.stream.refuse(refusal(&error)),
+                Err(error) => return self.stream.refuse(rejection(&error)),
             };
             let mut permissions = self.permissions.lock();
             // With the lock, no change of users is missed: either the check is repeated here, or the next check
@@ -111,9 +111,9 @@ impl Session {
     }
 
     /// Checks that the client may watch the range. Returns the user for later checks.
-    async fn permit(&self, create: &WatchCreateRequest) -> Result<Caller, Error> {
+    async fn authorize(&self, create: &WatchCreateRequest) -> Result<Caller, Error> {
         let Call { caller, .. } = &self.call;
-        self.call.replica.permit_watch(caller, create).await?;
+        self.call.replica.authorize_watch(caller, create).await?;
         self.call.replica.for_stream(caller).await
     }
 
@@ -127,7 +127,7 @@ impl Session {
         let Some(owner) = &permissions.owner else { return HashSet::new() };
         let refused = |key: &[u8], end: &[u8]| self.call.replica.recheck_watch(owner, key, end).err();
         let ended =
-            self.stream.cancel_unauthorized(|key, end| refused(key, end).map(|error| refusal(&error)));
+            self.stream.cancel_unauthorized(|key, end| refused(key, end).map(|error| rejection(&error)));
         self.memory.remove_watchers(ended.len());
         ended
     }
@@ -250,7 +250,7 @@ fn watch(create: WatchCreateRequest) -> Watch {
 ///
 /// # Source
 /// etcd `server/etcdserver/api/v3rpc/watch.go` recvLoop.
-fn refusal(error: &Error) -> Cow<'static, str> {
+fn rejection(error: &Error) -> Cow<'static, str> {
     let told = match error {
         Error::InvalidAuthToken | Error::AuthOldRevision | Error::UserEmpty => error,
         _ => &Error::PermissionDenied,

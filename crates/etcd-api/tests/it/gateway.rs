@@ -3,19 +3,19 @@
 use etcd_api::Options;
 use etcd_http::{Options as ServeOptions, Workers};
 
-use crate::raw::{Answer, exchange};
+use crate::raw::{Reply, exchange};
 use crate::server::Server;
 
-async fn post(server: &Server, path: &str, body: &str) -> Answer {
+async fn post(server: &Server, path: &str, body: &str) -> Reply {
     send(server, "POST", path, "", body).await
 }
 
-async fn send(server: &Server, method: &str, path: &str, headers: &str, body: &str) -> Answer {
+async fn send(server: &Server, method: &str, path: &str, headers: &str, body: &str) -> Reply {
     let length = body.len();
     let request = format!(
         "{method} {path} HTTP/1.1\r\nHost: etcd\r\nConnection: close\r\nContent-Length: {length}\r\n{headers}\r\n{body}"
     );
-    Answer::parse(&exchange(server.address, request.as_bytes()).await)
+    Reply::parse(&exchange(server.address, request.as_bytes()).await)
 }
 
 const HEADER: &str = r#""header":{"cluster_id":"14841639940486409547","member_id":"10276657743932975437","revision":"2","raft_term":"7"}"#;
@@ -58,16 +58,16 @@ async fn errors_have_a_status_a_text_and_a_code() {
         ),
         ("/v3/lease/keepalive", "x", 400, "invalid character 'x' looking for beginning of value", 3),
     ] {
-        let answer = post(&server, path, body).await;
+        let response = post(&server, path, body).await;
         let expected = format!(r#"{{"code":{code},"message":"{text}","error":"{text}"}}"#);
-        assert_eq!((answer.status, answer.body), (status, expected), "{path} {body}");
+        assert_eq!((response.status, response.body), (status, expected), "{path} {body}");
     }
-    let answer = send(&server, "POST", "/v3/kv/range", "Grpc-Timeout: x\r\n", "").await;
-    assert!(answer.status == 400 && answer.body.contains("invalid grpc-timeout: x"), "{}", answer.body);
+    let response = send(&server, "POST", "/v3/kv/range", "Grpc-Timeout: x\r\n", "").await;
+    assert!(response.status == 400 && response.body.contains("invalid grpc-timeout: x"), "{}", response.body);
     server.memory.state().leader = 0;
-    let answer =
+    let response =
         send(&server, "POST", "/v3/kv/range", "Grpc-Metadata-hasleader: true\r\n", r#"{"key":"YQ=="}"#).await;
-    assert_eq!(answer.status, 503, "{}", answer.body);
+    assert_eq!(response.status, 503, "{}", response.body);
 }
 
 #[tokio::test]
@@ -97,12 +97,16 @@ async fn large_requests_are_bounded() {
     options.max_request_bytes = 1 << 10;
     let server = Server::start_with(options, ServeOptions::default(), &Workers::default()).await;
     let body = format!(r#"{{"key":"YQ==","value":"{}"}}"#, "A".repeat(1 << 20));
-    let answer = post(&server, "/v3/kv/put", &body).await;
+    let response = post(&server, "/v3/kv/put", &body).await;
     let text = "grpc: received message larger than max (786439 vs. 525312)";
     assert_eq!(
-        (answer.status, answer.body),
+        (response.status, response.body),
         (429, format!(r#"{{"code":8,"message":"{text}","error":"{text}"}}"#))
     );
-    let answer = post(&server, "/v3/kv/put", &format!("{{\"key\":\"{}\"}}", "A".repeat(4 << 20))).await;
-    assert!(answer.status == 429 && answer.body.contains("a JSON value is larger than"), "{}", answer.body);
+    let response = post(&server, "/v3/kv/put", &format!("{{\"key\":\"{}\"}}", "A".repeat(4 << 20))).await;
+    assert!(
+        response.status == 429 && response.body.contains("a JSON value is larger than"),
+        "{}",
+        response.body
+    );
 }

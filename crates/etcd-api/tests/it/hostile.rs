@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Request};
 
-use crate::raw::{Answer, TIMEOUT, exchange, http, read_to_end};
+use crate::raw::{Reply, TIMEOUT, exchange, http, read_to_end};
 use crate::server::Server;
 
 /// Options with short timeouts for clients.
@@ -99,9 +99,9 @@ async fn a_deadline_ends_a_call() {
     let server = Server::start().await;
     server.memory.state().stuck_key = Some("k".into());
     let headers = [GRPC, ("grpc-timeout", "50m")];
-    let answer = call(&server, "/etcdserverpb.KV/Range", &headers, b"\0\0\0\0\x03\x0a\x01k").await;
+    let response = call(&server, "/etcdserverpb.KV/Range", &headers, b"\0\0\0\0\x03\x0a\x01k").await;
     let text = "etcdserver: context deadline exceeded".to_owned();
-    assert_eq!(answer, (200, Some((Code::DeadlineExceeded, text))));
+    assert_eq!(response, (200, Some((Code::DeadlineExceeded, text))));
 }
 
 #[tokio::test]
@@ -146,8 +146,8 @@ async fn a_request_that_never_ends_is_given_up() {
     let path = http::uri::PathAndQuery::from_static("/etcdserverpb.KV/Put");
     let codec = tonic_prost::ProstCodec::<PutRequest, PutResponse>::default();
     let stream = tokio_stream::pending::<PutRequest>();
-    let answer = tokio::time::timeout(TIMEOUT, grpc.client_streaming(Request::new(stream), path, codec));
-    let status = answer.await.expect("an answer in time").unwrap_err();
+    let response = tokio::time::timeout(TIMEOUT, grpc.client_streaming(Request::new(stream), path, codec));
+    let status = response.await.expect("an answer in time").unwrap_err();
     assert_eq!(
         (status.code(), status.message()),
         (Code::DeadlineExceeded, "the request was not sent in time")
@@ -167,9 +167,9 @@ async fn garbage_is_answered_as_bad_http_or_not_at_all() {
         b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\nthis is not a frame of HTTP/2, is it?",
         b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\xff\xff\xff\x04\0\0\0\0\0",
     ] {
-        let answer = exchange(server.address, bytes).await;
-        let refused = !answer.starts_with("HTTP/") || (400..=505).contains(&Answer::parse(&answer).status);
-        assert!(refused, "{bytes:?}: {answer}");
+        let response = exchange(server.address, bytes).await;
+        let refused = !response.starts_with("HTTP/") || (400..=505).contains(&Reply::parse(&response).status);
+        assert!(refused, "{bytes:?}: {response}");
     }
     assert_serves(&server).await;
 }
@@ -178,11 +178,11 @@ async fn garbage_is_answered_as_bad_http_or_not_at_all() {
 async fn headers_are_bounded() {
     let server = Server::start().await;
     let long = format!("GET / HTTP/1.1\r\nHost: a\r\nX: {}\r\n\r\n", "x".repeat(1 << 20));
-    let answer = Answer::parse(&exchange(server.address, long.as_bytes()).await);
+    let response = Reply::parse(&exchange(server.address, long.as_bytes()).await);
     // The connection may be reset before the response is read, because the server does not read the whole request.
-    assert!([0, 431].contains(&answer.status), "{answer:?}");
+    assert!([0, 431].contains(&response.status), "{response:?}");
     let many = format!("GET / HTTP/1.1\r\n{}\r\n", "a: b\r\n".repeat(5000));
-    assert_eq!(Answer::parse(&exchange(server.address, many.as_bytes()).await).status, 431);
+    assert_eq!(Reply::parse(&exchange(server.address, many.as_bytes()).await).status, 431);
     let mut kv = KvClient::new(server.channel().await);
     let mut request = Request::new(RangeRequest { key: "k".into(), ..RangeRequest::default() });
     let value = MetadataValue::try_from("x".repeat(100 << 10)).expect("a valid value");
@@ -197,8 +197,8 @@ async fn a_client_that_does_not_begin_is_disconnected() {
     for begun in ["", "G", "GET /health HTTP/1.1\r\nHost:", "PRI", "PRI * HTTP/2.0\r\n\r\nSM\r\n"] {
         let mut stream = TcpStream::connect(server.address).await.expect("the server listens");
         stream.write_all(begun.as_bytes()).await.expect("the server reads");
-        let answer = read_to_end(&mut stream).await;
-        assert!(answer.is_empty() || Answer::parse(&answer).status == 408, "{begun:?}: {answer}");
+        let response = read_to_end(&mut stream).await;
+        assert!(response.is_empty() || Reply::parse(&response).status == 408, "{begun:?}: {response}");
     }
 }
 
@@ -215,7 +215,7 @@ async fn connections_are_bounded() {
     });
     assert!(early.await.is_err(), "the second waits");
     drop(first);
-    let answer =
+    let response =
         tokio::time::timeout(TIMEOUT, second).await.expect("the second is let in").expect("no panic");
-    assert_eq!(answer.status, 200);
+    assert_eq!(response.status, 200);
 }

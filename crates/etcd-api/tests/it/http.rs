@@ -8,26 +8,26 @@ use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
 
 use crate::memory;
-use crate::raw::{Answer, exchange, http};
+use crate::raw::{Reply, exchange, http};
 use crate::server::Server;
 
 #[tokio::test]
 async fn health_is_true_while_reads_are_answered() {
     let server = Server::start().await;
-    let answer = http(server.address, "GET", "/health").await;
-    assert_eq!((answer.status, answer.body.as_str()), (200, r#"{"health":"true","reason":""}"#));
+    let response = http(server.address, "GET", "/health").await;
+    assert_eq!((response.status, response.body.as_str()), (200, r#"{"health":"true","reason":""}"#));
 }
 
 #[tokio::test]
 async fn health_names_what_is_wrong() {
     let server = Server::start().await;
     let check = async |target: &str, reason: &str| {
-        let answer = http(server.address, "GET", target).await;
+        let response = http(server.address, "GET", target).await;
         let (status, body) = match reason {
             "" => (200, r#"{"health":"true","reason":""}"#.to_owned()),
             _ => (503, format!("{{\"health\":\"false\",\"reason\":\"{reason}\"}}\n")),
         };
-        assert_eq!((answer.status, answer.body), (status, body), "{target}");
+        assert_eq!((response.status, response.body), (status, body), "{target}");
     };
     server.memory.state().leader = 0;
     check("/health", "RAFT NO LEADER").await;
@@ -51,8 +51,8 @@ async fn health_names_what_is_wrong() {
 async fn probes_check_one_thing_each() {
     let server = Server::start().await;
     let check = async |target: &str, status: u16, body: &str| {
-        let answer = http(server.address, "GET", target).await;
-        assert_eq!((answer.status, answer.body.as_str()), (status, body), "{target}");
+        let response = http(server.address, "GET", target).await;
+        assert_eq!((response.status, response.body.as_str()), (status, body), "{target}");
     };
     check("/livez", 200, "ok\n").await;
     check("/livez?verbose", 200, "[+]serializable_read ok\nok\n").await;
@@ -103,11 +103,11 @@ async fn browsers_and_foreign_hosts() {
         let request = format!(
             "{method} /health HTTP/1.1\r\nHost: {host}\r\nOrigin: {origin}\r\nConnection: close\r\n\r\n"
         );
-        Answer::parse(&exchange(server.address, request.as_bytes()).await)
+        Reply::parse(&exchange(server.address, request.as_bytes()).await)
     };
-    let answer = ask("GET", "etcd:2379", "http://a").await;
-    assert_eq!(answer.status, 200);
-    assert!(answer.head.contains("access-control-allow-origin: http://a"), "{}", answer.head);
+    let response = ask("GET", "etcd:2379", "http://a").await;
+    assert_eq!(response.status, 200);
+    assert!(response.head.contains("access-control-allow-origin: http://a"), "{}", response.head);
     assert!(!ask("GET", "etcd", "http://b").await.head.contains("access-control"));
     let asked = ask("OPTIONS", "etcd", "http://a").await;
     assert_eq!((asked.status, asked.body.as_str()), (200, ""));
@@ -135,8 +135,11 @@ async fn listeners_can_be_for_a_part_of_it() {
         assert_eq!(http(server.address, "GET", path).await.status, 404, "{path}");
     }
     let server = Server::start_on(ServiceSet::Grpc).await;
-    let answer = http(server.address, "GET", "/health").await;
-    assert_eq!((answer.status, answer.body.as_str()), (404, "HTTP is served at --listen-client-http-urls\n"));
+    let response = http(server.address, "GET", "/health").await;
+    assert_eq!(
+        (response.status, response.body.as_str()),
+        (404, "HTTP is served at --listen-client-http-urls\n")
+    );
     let mut health = HealthClient::new(server.channel().await);
     let request = HealthCheckRequest::default();
     let served = health.check(request.clone()).await.expect("gRPC is served").into_inner();
@@ -155,19 +158,19 @@ async fn listeners_can_be_for_a_part_of_it() {
 #[tokio::test]
 async fn version_tells_three_versions() {
     let server = Server::start().await;
-    let answer = http(server.address, "GET", "/version").await;
-    assert_eq!(answer.status, 200);
-    assert!(answer.head.contains("content-type: application/json"));
-    assert_eq!(answer.body, r#"{"etcdserver":"3.7.0","etcdcluster":"3.7.0","storage":"unknown"}"#);
+    let response = http(server.address, "GET", "/version").await;
+    assert_eq!(response.status, 200);
+    assert!(response.head.contains("content-type: application/json"));
+    assert_eq!(response.body, r#"{"etcdserver":"3.7.0","etcdcluster":"3.7.0","storage":"unknown"}"#);
 }
 
 #[tokio::test]
 async fn metrics_are_prometheus_text() {
     let server = Server::start().await;
     assert_eq!(http(server.address, "GET", "/health").await.status, 200);
-    let answer = http(server.address, "GET", "/metrics").await;
-    assert_eq!(answer.status, 200);
-    assert!(answer.head.contains("content-type: text/plain; version=0.0.4"), "{}", answer.head);
+    let response = http(server.address, "GET", "/metrics").await;
+    assert_eq!(response.status, 200);
+    assert!(response.head.contains("content-type: text/plain; version=0.0.4"), "{}", response.head);
     for line in [
         "# TYPE etcd_server_has_leader gauge\netcd_server_has_leader 1\n",
         "# TYPE etcd_server_proposals_committed_total gauge\netcd_server_proposals_committed_total 12\n",
@@ -177,7 +180,7 @@ async fn metrics_are_prometheus_text() {
         "etcd_server_health_success 1\n",
         "etcd_mvcc_db_total_size_in_use_in_bytes 16384\n",
     ] {
-        assert!(answer.body.contains(line), "{line}");
+        assert!(response.body.contains(line), "{line}");
     }
 }
 
@@ -197,8 +200,8 @@ async fn other_paths_and_methods_are_refused() {
 #[tokio::test]
 async fn old_http_is_answered_and_the_connection_closed() {
     let server = Server::start().await;
-    let answer = Answer::parse(&exchange(server.address, b"GET /version HTTP/1.0\r\n\r\n").await);
-    assert_eq!(answer.status, 200);
+    let response = Reply::parse(&exchange(server.address, b"GET /version HTTP/1.0\r\n\r\n").await);
+    assert_eq!(response.status, 200);
 }
 
 #[tokio::test]

@@ -18,7 +18,7 @@ use tokio::net::TcpStream;
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Request, Status};
 
-use crate::raw::{Answer, TIMEOUT, exchange, http};
+use crate::raw::{Reply, TIMEOUT, exchange, http};
 use crate::server::Server;
 
 type Body = http_body_util::combinators::UnsyncBoxBody<Bytes, Infallible>;
@@ -44,8 +44,8 @@ async fn stall(mut sender: SendRequest<Body>, path: &'static str, arrives: usize
     let request =
         http::Request::post(format!("http://etcd{path}")).header("content-type", "application/grpc");
     let request = request.body(StreamBody::new(pieces).boxed_unsync()).expect("a valid request");
-    let answer = sender.send_request(request).await.expect("an answer");
-    Status::from_header_map(answer.headers()).expect("it is refused")
+    let response = sender.send_request(request).await.expect("an answer");
+    Status::from_header_map(response.headers()).expect("it is refused")
 }
 
 fn put(size: usize, token: Option<&'static str>) -> Request<PutRequest> {
@@ -119,8 +119,8 @@ async fn unfinished_json_requests_count_too() {
     options.max_unfinished_bytes = 1 << 10;
     let server = Server::start_with(options, ServeOptions::default(), &Workers::default()).await;
     let begun = b"POST /v3/kv/put HTTP/1.1\r\nHost: etcd\r\nConnection: close\r\nContent-Length: 9\r\n\r\n";
-    let answer = Answer::parse(&exchange(server.address, begun).await);
-    assert!(answer.status == 429 && answer.body.contains(TOO_MANY.1), "{answer:?}");
+    let response = Reply::parse(&exchange(server.address, begun).await);
+    assert!(response.status == 429 && response.body.contains(TOO_MANY.1), "{response:?}");
 }
 
 #[tokio::test]
@@ -150,6 +150,9 @@ async fn only_a_user_may_send_a_large_request() {
             "A".repeat(100_000)
         )
     };
-    let answer = Answer::parse(&exchange(server.address, json("").as_bytes()).await);
-    assert!(answer.status == 400 && answer.body.contains("etcdserver: user name is empty"), "{answer:?}");
+    let response = Reply::parse(&exchange(server.address, json("").as_bytes()).await);
+    assert!(
+        response.status == 400 && response.body.contains("etcdserver: user name is empty"),
+        "{response:?}"
+    );
 }

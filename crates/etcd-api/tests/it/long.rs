@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use tonic::Code;
 use tonic_health::pb::HealthCheckRequest;
 
-use crate::raw::{Answer, TIMEOUT, exchange};
+use crate::raw::{Reply, TIMEOUT, exchange};
 use crate::server::Server;
 
 fn all() -> RangeRequest {
@@ -192,9 +192,9 @@ async fn late_answers_are_as_good_as_others() {
     let body = r#"{"key":"AA==","range_end":"AA=="}"#;
     let request =
         format!("POST /v3/kv/range HTTP/1.0\r\nHost: etcd\r\nContent-Length: {}\r\n\r\n{body}", body.len());
-    let answer = Answer::parse(&exchange(server.address, request.as_bytes()).await);
-    assert_eq!((answer.status, answer.body.matches("\"mod_revision\"").count()), (200, 3));
-    assert!(answer.body.contains(r#""count":"3"}"#), "it is complete");
+    let response = Reply::parse(&exchange(server.address, request.as_bytes()).await);
+    assert_eq!((response.status, response.body.matches("\"mod_revision\"").count()), (200, 3));
+    assert!(response.body.contains(r#""count":"3"}"#), "it is complete");
 }
 
 #[tokio::test]

@@ -11,8 +11,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use etcd_api::{
-    Access, Accounts, Answer, Caller, CancelCheck, Deferred, Error, KeyspaceHash, Maintenance, MemberView,
-    MembersError, Membership, RangeCursor, Replica, ReplicaStatus,
+    Access, Accounts, Caller, CancelCheck, Deferred, Error, KeyspaceHash, Maintenance, MemberView,
+    MembersError, Membership, RangeCursor, Replica, ReplicaStatus, Reply,
 };
 use etcd_membership::{Change, ChangeError, ClusterId, Member, MemberId};
 use etcd_proto::EncodedRange;
@@ -84,9 +84,9 @@ impl Memory {
     }
 
     /// Returns a response that is ready, or one that is created later.
-    fn answer<T: Send + 'static>(&self, answer: T) -> Answer<T> {
+    fn handle<T: Send + 'static>(&self, response: T) -> Reply<T> {
         if !self.state().is_late {
-            return answer.into();
+            return response.into();
         }
         let memory = self.clone();
         self.state().late += 1;
@@ -100,7 +100,7 @@ impl Memory {
                 }
                 std::thread::sleep(Duration::from_millis(1)); // between two looks
             }
-            Ok(answer)
+            Ok(response)
         };
         let late = if takes_turns {
             Deferred::in_turn(move |is_wanted, turn| {
@@ -110,7 +110,7 @@ impl Memory {
         } else {
             Deferred::new(make)
         };
-        Answer::Deferred(late.after_a_change())
+        Reply::Deferred(late.after_a_change())
     }
 
     /// Waits until the key is not stuck.
@@ -211,12 +211,12 @@ impl State {
 /// There are no user names: all clients with a token have all permissions.
 #[async_trait]
 impl Accounts for Memory {
-    async fn permit(&self, caller: &Caller, access: Access) -> Result<(), Error> {
+    async fn authorize(&self, caller: &Caller, access: Access) -> Result<(), Error> {
         let is_open = access == Access::Open || caller.token().is_some() || !self.auth_enabled();
         if is_open { Ok(()) } else { Err(Error::UserEmpty) }
     }
 
-    async fn permit_watch(&self, _caller: &Caller, _create: &WatchCreateRequest) -> Result<(), Error> {
+    async fn authorize_watch(&self, _caller: &Caller, _create: &WatchCreateRequest) -> Result<(), Error> {
         Err(Error::NotAvailable("Watch"))
     }
 
@@ -254,19 +254,19 @@ impl Membership for Memory {
 
 #[async_trait]
 impl Replica for Memory {
-    async fn range(&self, _caller: &Caller, request: RangeRequest) -> Result<Answer<EncodedRange>, Error> {
+    async fn range(&self, _caller: &Caller, request: RangeRequest) -> Result<Reply<EncodedRange>, Error> {
         self.stick(&request.key).await;
-        let answer = {
+        let response = {
             let state = self.state();
             match state.read_error.clone() {
                 Some(error) => return Err(error),
                 None => state.range(&request).into(),
             }
         };
-        Ok(self.answer(answer))
+        Ok(self.handle(response))
     }
 
-    async fn permit_range(&self, _caller: &Caller, request: &RangeRequest) -> Result<(), Error> {
+    async fn authorize_range(&self, _caller: &Caller, request: &RangeRequest) -> Result<(), Error> {
         let _busy = Busy::new(self);
         self.stick(&request.key).await;
         Ok(())
@@ -293,25 +293,25 @@ impl Replica for Memory {
         &self,
         _caller: &Caller,
         request: DeleteRangeRequest,
-    ) -> Result<Answer<DeleteRangeResponse>, Error> {
-        let answer = {
+    ) -> Result<Reply<DeleteRangeResponse>, Error> {
+        let response = {
             let mut state = self.state();
             let revision = state.revision + 1;
             state.delete(&request, revision)
         };
-        Ok(self.answer(answer))
+        Ok(self.handle(response))
     }
 
-    async fn txn(&self, _caller: &Caller, request: TxnRequest) -> Result<Answer<TxnResponse>, Error> {
+    async fn txn(&self, _caller: &Caller, request: TxnRequest) -> Result<Reply<TxnResponse>, Error> {
         if let Some(compare) = request.compare.first() {
             self.stick(&compare.key).await;
         }
-        let answer = {
+        let response = {
             let mut state = self.state();
             let revision = state.revision + 1;
             state.txn(request, revision)
         };
-        Ok(self.answer(answer))
+        Ok(self.handle(response))
     }
 
     async fn compact(

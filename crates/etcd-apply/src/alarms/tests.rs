@@ -60,11 +60,11 @@ fn alarms_only_block_related_requests() {
     both.apply(&request(AlarmAction::Activate, 1, NOSPACE), batch);
     both.apply(&request(AlarmAction::Activate, 2, CORRUPTED), batch);
     for (request, by_space, by_corruption) in table {
-        assert!(calm.refusal(&request).is_none(), "{request:?}");
-        let no_space = matches!(full.refusal(&request), Some(ApplyError::NoSpace));
-        assert_eq!((no_space, full.refusal(&request).is_some()), (by_space, by_space), "{request:?}");
+        assert!(calm.rejection(&request).is_none(), "{request:?}");
+        let no_space = matches!(full.rejection(&request), Some(ApplyError::NoSpace));
+        assert_eq!((no_space, full.rejection(&request).is_some()), (by_space, by_space), "{request:?}");
         for alarms in [&corrupt, &both] {
-            let refused = matches!(alarms.refusal(&request), Some(ApplyError::Corrupt));
+            let refused = matches!(alarms.rejection(&request), Some(ApplyError::Corrupt));
             assert_eq!(refused, by_corruption, "{request:?}");
         }
     }
@@ -77,10 +77,10 @@ fn raising_and_clearing_have_the_responses_of_etcd() {
     // Action, member and type; the alarms in the response, and the number of changed rows.
     let mut step = |action, member, kind, want: &[(i32, u64)], rows: usize| {
         let mut batch = Batch::new(1);
-        let answer = alarms.apply(&request(action, member, kind), &mut batch);
+        let response = alarms.apply(&request(action, member, kind), &mut batch);
         changes += 1;
-        let answer: Vec<Alarm> = answer.iter().map(|alarm| (alarm.alarm, alarm.member_id)).collect();
-        assert_eq!((answer.as_slice(), batch.len()), (want, rows), "step {changes}");
+        let response: Vec<Alarm> = response.iter().map(|alarm| (alarm.alarm, alarm.member_id)).collect();
+        assert_eq!((response.as_slice(), batch.len()), (want, rows), "step {changes}");
     };
     step(AlarmAction::Activate, 7, AlarmType::None as i32, &[], 0);
     step(AlarmAction::Activate, 7, NOSPACE, &[(NOSPACE, 7)], 1);

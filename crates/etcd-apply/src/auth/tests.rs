@@ -64,7 +64,7 @@ impl Fixture {
         fixture
     }
 
-    fn permit(&self, user: &str, request: Request) -> Result<(), AuthError> {
+    fn authorize(&self, user: &str, request: Request) -> Result<(), AuthError> {
         let who = (!user.is_empty()).then(|| Identity::new(user, self.state.revision()));
         let lease_keys = |lease, from: &[u8]| {
             let keys: &[&'static str] = match lease {
@@ -74,7 +74,7 @@ impl Fixture {
             };
             keys.iter().find(|key| key.as_bytes() >= from).map(|key| Bytes::from(*key))
         };
-        self.state.permit(&Envelope { id: 1, who, request }, &lease_keys)
+        self.state.authorize(&Envelope { id: 1, who, request }, &lease_keys)
     }
 }
 
@@ -168,11 +168,11 @@ fn entries_are_checked_key_by_key() {
         ("status", Request::Auth(AuthRequest::Status(AuthStatusRequest {})), Ok(())),
     ];
     for (what, request, expected) in cases {
-        assert_eq!(fixture.permit("ann", request.clone()), expected, "{what}");
-        assert_eq!(fixture.permit("root", request.clone()), Ok(()), "{what} by root");
+        assert_eq!(fixture.authorize("ann", request.clone()), expected, "{what}");
+        assert_eq!(fixture.authorize("root", request.clone()), Ok(()), "{what} by root");
         let open = matches!(&request, Request::Auth(request) if !request.needs_admin());
         let expected = if open { Ok(()) } else { Err(AuthError::UserEmpty) };
-        assert_eq!(fixture.permit("", request), expected, "{what} by nobody");
+        assert_eq!(fixture.authorize("", request), expected, "{what} by nobody");
     }
 }
 
@@ -188,15 +188,15 @@ fn clients_without_a_user_cannot_propose_changes() {
     ];
     let fixture = Fixture::with_users();
     for change in &changes {
-        assert_eq!(fixture.state.permit_anonymous(change), Err(AuthError::UserEmpty), "{change:?}");
-        assert_eq!(Fixture::new().state.permit_anonymous(change), Ok(()), "{change:?}");
+        assert_eq!(fixture.state.authorize_anonymous(change), Err(AuthError::UserEmpty), "{change:?}");
+        assert_eq!(Fixture::new().state.authorize_anonymous(change), Ok(()), "{change:?}");
     }
     let of_members = [
         Request::Compaction(CompactionRequest::default()),
         Request::LeaseCheckpoint(LeaseCheckpointRequest::default()),
     ];
     for of_a_member in &of_members {
-        assert_eq!(fixture.state.permit_anonymous(of_a_member), Ok(()), "{of_a_member:?}");
+        assert_eq!(fixture.state.authorize_anonymous(of_a_member), Ok(()), "{of_a_member:?}");
     }
 }
 
@@ -206,7 +206,7 @@ fn write_only_users_cannot_read_old_values() {
     let perm = authpb::Permission { perm_type: 1, key: "w".into(), range_end: Bytes::new() };
     let request = AuthRoleGrantPermissionRequest { name: "letters".into(), perm: Some(perm) };
     fixture.apply(AuthRequest::RoleGrantPermission(request)).unwrap();
-    let check = |request, expected| assert_eq!(fixture.permit("ann", request), expected);
+    let check = |request, expected| assert_eq!(fixture.authorize("ann", request), expected);
     check(Request::Put(put("w")), Ok(()));
     check(Request::Put(PutRequest { prev_kv: true, ..put("w") }), Err(AuthError::PermissionDenied));
     let delete = DeleteRangeRequest { key: "w".into(), ..DeleteRangeRequest::default() };
@@ -223,7 +223,7 @@ fn entries_from_before_a_change_are_refused() {
     let who = Some(Identity::new("ann", fixture.state.revision()));
     fixture.apply(AuthRequest::RoleAdd(AuthRoleAddRequest { name: "more".into() })).unwrap();
     let envelope = Envelope { id: 1, who, request: Request::Put(put("a")) };
-    assert_eq!(fixture.state.permit(&envelope, &|_, _| None), Err(AuthError::OldRevision));
+    assert_eq!(fixture.state.authorize(&envelope, &|_, _| None), Err(AuthError::OldRevision));
 }
 
 #[test]

@@ -141,8 +141,8 @@ fn keys_are_put_deleted_and_compacted() {
 
     let delete = DeleteRangeRequest { key: "foo".into(), ..DeleteRangeRequest::default() };
     let outcome = fixture.request(1, Request::DeleteRange(delete));
-    let Ok(Response::DeleteRange(mut answer)) = outcome else { panic!("{outcome:?}") };
-    assert_eq!(answer.read(&mut Budget::unlimited()).unwrap().deleted, 1);
+    let Ok(Response::DeleteRange(mut response)) = outcome else { panic!("{outcome:?}") };
+    assert_eq!(response.read(&mut Budget::unlimited()).unwrap().deleted, 1);
     assert_eq!(fixture.value("foo"), None);
 
     let compact = |revision| Request::Compaction(CompactionRequest { revision, physical: false });

@@ -14,7 +14,7 @@ use crate::{HostResolver, MemberVersions, PeerProbe, ProbeError};
 /// Fake members that answer at some URLs.
 #[derive(Default)]
 pub(crate) struct Peers {
-    answers: BTreeMap<String, (ClusterId, Vec<Member>)>,
+    responses: BTreeMap<String, (ClusterId, Vec<Member>)>,
     silent: Vec<String>,
     version: Option<ClusterVersion>,
     downgrading: bool,
@@ -27,12 +27,12 @@ impl Peers {
     pub(crate) fn of(cluster: &Cluster) -> Self {
         let members: Vec<Member> = cluster.members().cloned().collect();
         let urls = cluster.members().flat_map(|member| member.peer_urls.clone());
-        let answers = urls.map(|url| (url, (cluster.id(), members.clone()))).collect();
-        Self { answers, version: Some(ClusterVersion::new(3, 7)), ..Self::default() }
+        let responses = urls.map(|url| (url, (cluster.id(), members.clone()))).collect();
+        Self { responses, version: Some(ClusterVersion::new(3, 7)), ..Self::default() }
     }
 
-    pub(crate) fn answer(mut self, url: &str, id: ClusterId, members: Vec<Member>) -> Self {
-        self.answers.insert(url.to_owned(), (id, members));
+    pub(crate) fn respond(mut self, url: &str, id: ClusterId, members: Vec<Member>) -> Self {
+        self.responses.insert(url.to_owned(), (id, members));
         self
     }
 
@@ -65,7 +65,7 @@ impl Peers {
         if self.silent.iter().any(|silent| silent == url) {
             std::future::pending::<()>().await;
         }
-        self.answers.get(url).ok_or_else(|| "connection refused".into())
+        self.responses.get(url).ok_or_else(|| "connection refused".into())
     }
 }
 

@@ -65,7 +65,7 @@ async fn joining_fails_if_no_member_answers() {
     let silent = Peers::default().silent("http://127.0.1.10:2380");
     assert_eq!(refuse(&joining("infra3", FOUR), &silent).await, nobody);
     assert_eq!(begin.elapsed().as_secs(), 32, "three attempts of 10 s begin within 30 s");
-    let empty = Peers::default().answer("http://127.0.1.11:2380", ClusterId::new(1), Vec::new());
+    let empty = Peers::default().respond("http://127.0.1.11:2380", ClusterId::new(1), Vec::new());
     assert_eq!(
         refuse(&joining("infra3", FOUR), &empty).await,
         "cannot fetch cluster info from peer urls: failed to get raft cluster member(s) from the given URLs"

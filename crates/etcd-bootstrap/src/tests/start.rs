@@ -10,16 +10,16 @@ use super::fakes::{Names, Peers};
 use super::{THREE, options};
 use crate::{Mode, Offline, Options, ignored_discovery, resolve};
 
-struct Refusal {
+struct Rejected {
     text: String,
     guide: String,
     hint: String,
 }
 
-async fn refuse(options: &Options) -> Refusal {
+async fn refuse(options: &Options) -> Rejected {
     let error = resolve(options, &Offline, &Names::default()).await.unwrap_err();
     assert_eq!(error.etcd_text(), error.to_string());
-    Refusal { text: error.etcd_text(), guide: error.guide_line(), hint: error.hint() }
+    Rejected { text: error.etcd_text(), guide: error.guide_line(), hint: error.hint() }
 }
 
 #[tokio::test(start_paused = true)]
@@ -42,16 +42,16 @@ async fn all_members_compute_the_same_cluster() {
 /// The first error in etcd's guide.
 #[tokio::test(start_paused = true)]
 async fn a_member_must_be_in_its_cluster() {
-    let refusal = refuse(&options(
+    let error = refuse(&options(
         "infra1",
         "infra0=http://10.0.1.10:2380,infra2=http://10.0.1.12:2380",
         "https://10.0.1.11:2380",
     ))
     .await;
-    assert_eq!(refusal.text, "couldn't find local name \"infra1\" in the initial cluster configuration");
-    assert_eq!(refusal.guide, "etcd: infra1 not listed in the initial cluster config");
+    assert_eq!(error.text, "couldn't find local name \"infra1\" in the initial cluster configuration");
+    assert_eq!(error.guide, "etcd: infra1 not listed in the initial cluster config");
     assert_eq!(
-        refusal.hint,
+        error.hint,
         "add infra1=<its peer URL> to --initial-cluster, or set --name to one of: infra0, infra2"
     );
     let empty = refuse(&options("default", "", "http://localhost:2380")).await;
@@ -62,20 +62,20 @@ async fn a_member_must_be_in_its_cluster() {
 /// The second error in etcd's guide.
 #[tokio::test(start_paused = true)]
 async fn a_member_must_advertise_its_urls_in_the_cluster() {
-    let refusal = refuse(&options("infra0", THREE, "http://127.0.0.1:2380")).await;
+    let error = refuse(&options("infra0", THREE, "http://127.0.0.1:2380")).await;
     assert_eq!(
-        refusal.text,
+        error.text,
         "--initial-cluster has infra0=http://127.0.1.10:2380 but missing from \
          --initial-advertise-peer-urls=http://127.0.0.1:2380 (resolved urls: \"http://127.0.0.1:2380\" != \
          \"http://127.0.1.10:2380\")"
     );
     assert_eq!(
-        refusal.guide,
+        error.guide,
         "etcd: error setting up initial cluster: infra0 has different advertised URLs in the cluster and advertised \
          peer URLs list"
     );
     assert_eq!(
-        refusal.hint,
+        error.hint,
         "add http://127.0.1.10:2380 to --initial-advertise-peer-urls, or correct --initial-cluster"
     );
 }
@@ -105,10 +105,10 @@ async fn additional_and_missing_urls_are_refused() {
 
 #[tokio::test(start_paused = true)]
 async fn a_url_belongs_to_one_member() {
-    let refusal =
+    let error =
         refuse(&options("a", "a=http://127.0.0.1:1,b=http://127.0.0.1:1", "http://127.0.0.1:1")).await;
-    assert_eq!(refusal.text, "initial cluster a=http://127.0.0.1:1,b=http://127.0.0.1:1 has duplicate url");
-    assert_eq!(refusal.guide, format!("etcd: {}", refusal.text));
+    assert_eq!(error.text, "initial cluster a=http://127.0.0.1:1,b=http://127.0.0.1:1 has duplicate url");
+    assert_eq!(error.guide, format!("etcd: {}", error.text));
 }
 
 #[tokio::test(start_paused = true)]
@@ -118,8 +118,8 @@ async fn an_invalid_initial_cluster_is_refused() {
         ("a=http://127.0.1.10:2380/", "URL must not contain a path: http://127.0.1.10:2380/"),
         ("a=http://127.0.1.10", "URL address does not have the form \"host:port\": http://127.0.1.10"),
     ] {
-        let refusal = refuse(&options("a", cluster, "http://127.0.1.10:2380")).await;
-        assert_eq!(refusal.text, format!("error setting up initial cluster: {want}"));
+        let error = refuse(&options("a", cluster, "http://127.0.1.10:2380")).await;
+        assert_eq!(error.text, format!("error setting up initial cluster: {want}"));
     }
 }
 

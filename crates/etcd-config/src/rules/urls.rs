@@ -6,14 +6,14 @@ use etcd_membership::{Quoted, Url, Urls};
 
 use crate::config::Config;
 
-pub(super) fn check(config: &Config, mistakes: &mut Vec<String>) {
+pub(super) fn check(config: &Config, errors: &mut Vec<String>) {
     for urls in [
         &config.listen_peer_urls,
         &config.listen_client_urls,
         &config.listen_client_http_urls,
         &config.listen_metrics_urls,
     ] {
-        mistakes.extend(
+        errors.extend(
             urls.iter()
                 .filter(|url| !can_bind(url))
                 .map(|url| format!("expected IP in URL for binding ({url})")),
@@ -21,14 +21,14 @@ pub(super) fn check(config: &Config, mistakes: &mut Vec<String>) {
     }
     if let Some(url) = without_host(&config.initial_advertise_peer_urls) {
         let urls = config.initial_advertise_peer_urls.to_string();
-        mistakes.push(format!(
+        errors.push(format!(
             "--initial-advertise-peer-urls {} must be \"host:port\" (unexpected empty host ({url}))",
             Quoted(&urls)
         ));
     }
     if let Some(url) = without_host(&config.advertise_client_urls) {
         let urls = config.advertise_client_urls.to_string();
-        mistakes.push(format!(
+        errors.push(format!(
             "--advertise-client-urls {} must be in the format \"host:port\", \"unix:/path/to/socket\" or \
              \"unixs:/path/to/socket\" (unexpected empty host ({url}))",
             Quoted(&urls)

@@ -29,7 +29,7 @@ fn every_value_has_its_source() {
         None,
     );
     inspection.complete(None);
-    assert_eq!((inspection.mistakes.as_slice(), inspection.exit_code), (&[][..], 0));
+    assert_eq!((inspection.errors.as_slice(), inspection.exit_code), (&[][..], 0));
     for (name, expected) in [
         ("name", "command line: infra0"),
         ("backend-batch-interval", "command line: 1m30s"),
@@ -69,7 +69,7 @@ fn mistakes_of_all_kinds_come_together() {
         "invalid value \"soon\" for ETCD_ELECTION_TIMEOUT: parse error",
         "--heartbeat-interval must be >0 (set to 0ms)",
     ];
-    assert_eq!(inspection.mistakes, expected);
+    assert_eq!(inspection.errors, expected);
     assert_eq!(inspection.exit_code, 2, "the server has the same exit code for an invalid argument");
     assert!(matches!(inspect_with(["--help".into()], [], |_| Err(io::ErrorKind::NotFound.into())), Ok(None)));
 }

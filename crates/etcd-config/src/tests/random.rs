@@ -60,7 +60,7 @@ proptest! {
             env.into_iter().map(|(name, text)| (format!("ETCD_{}", name.to_uppercase().replace('-', "_")), text)).collect();
         let env: Vec<(&str, &str)> = env.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
         if let Err(failure) = run(&argv, &env, None) {
-            prop_assert!(!failure.mistakes.is_empty());
+            prop_assert!(!failure.errors.is_empty());
             prop_assert!(failure.exit_code == 1 || failure.exit_code == 2);
         }
     }

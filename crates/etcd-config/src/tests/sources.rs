@@ -104,8 +104,8 @@ fn a_flag_and_its_variable_conflict() {
         &["--name=a", "--data-dir=d"],
         &[("ETCD_NAME", "a"), ("ETCD_DATA_DIR", "e"), ("ETCD_SNAPSHOT_COUNT", "x")],
     );
-    assert_eq!(failure.mistakes[..2], [conflict("ETCD_DATA_DIR"), conflict("ETCD_NAME")]);
-    assert_eq!(failure.mistakes[2], "invalid value \"x\" for ETCD_SNAPSHOT_COUNT: parse error");
+    assert_eq!(failure.errors[..2], [conflict("ETCD_DATA_DIR"), conflict("ETCD_NAME")]);
+    assert_eq!(failure.errors[2], "invalid value \"x\" for ETCD_SNAPSHOT_COUNT: parse error");
     assert_eq!(failure.exit_code, 1);
     accept(&["--name=a"], &[("ETCD_NAME", "")]);
 }
@@ -179,7 +179,7 @@ fn old_names_set_the_new_flags() {
     let failure =
         refuse(&["--experimental-warning-apply-duration=1s"], &[("ETCD_WARNING_APPLY_DURATION", "2s")]);
     assert_eq!(
-        failure.mistakes,
+        failure.errors,
         [
             "cannot set --experimental-warning-apply-duration and --warning-apply-duration at the same time, please use --warning-apply-duration only"
         ]
@@ -187,7 +187,7 @@ fn old_names_set_the_new_flags() {
     let failure =
         refuse(&["--experimental-initial-corrupt-check", "--feature-gates=InitialCorruptCheck=false"], &[]);
     assert_eq!(
-        failure.mistakes[0],
+        failure.errors[0],
         "cannot specify both flags: --experimental-initial-corrupt-check=true and --feature-gates=InitialCorruptCheck=false at the same time, please just use --feature-gates=InitialCorruptCheck=false"
     );
 }

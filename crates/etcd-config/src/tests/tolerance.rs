@@ -86,7 +86,7 @@ fn numbers_and_booleans_are_those_of_yaml_1_1() {
         assert_eq!(accept_file(&format!("snapshot-count: {text}")).0.snapshot_count, number, "{text}");
     }
     for text in ["1.5", "1e30", "inf", "-1"] {
-        assert!(refuse_file(&format!("snapshot-count: {text}")).mistakes[0].starts_with("invalid value"));
+        assert!(refuse_file(&format!("snapshot-count: {text}")).errors[0].starts_with("invalid value"));
     }
     for text in ["no", "Off", "n"] {
         assert!(!accept_file(&format!("pre-vote: {text}")).0.pre_vote, "{text}");
@@ -120,12 +120,12 @@ fn a_file_can_be_in_utf_16() {
 #[test]
 fn aliases_and_nesting_are_limited() {
     let copies = format!("a: &a {}\nb: [{}]", "x".repeat(10_000), "*a,".repeat(300));
-    assert!(refuse_file(&copies).mistakes[0].ends_with("its aliases are too large"));
+    assert!(refuse_file(&copies).errors[0].ends_with("its aliases are too large"));
     let (open, close) = ("[".repeat(40), "]".repeat(40));
     for deep in
         [format!("a: {open}{open}{close}{close}"), format!("a: &a {open}{close}\nb: {open}*a {close}")]
     {
-        assert!(refuse_file(&deep).mistakes[0].ends_with("nested too deeply"));
+        assert!(refuse_file(&deep).errors[0].ends_with("nested too deeply"));
     }
 }
 

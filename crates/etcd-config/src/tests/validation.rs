@@ -5,7 +5,7 @@ use crate::support;
 
 fn check(argv: &[&str], want: &[&str]) {
     let failure = refuse(argv, &[]);
-    assert_eq!(failure.mistakes, want, "{argv:?}");
+    assert_eq!(failure.errors, want, "{argv:?}");
     assert_eq!((failure.exit_code, failure.usage), (1, false), "{argv:?}");
 }
 
@@ -13,7 +13,7 @@ fn check(argv: &[&str], want: &[&str]) {
 fn arguments_that_cannot_be_parsed_exit_with_2() {
     let check = |argv: &[&str], want: &[&str]| {
         let failure = refuse(argv, &[]);
-        assert_eq!(failure.mistakes, want, "{argv:?}");
+        assert_eq!(failure.errors, want, "{argv:?}");
         assert_eq!((failure.exit_code, failure.usage), (2, true), "{argv:?}");
     };
     check(
@@ -163,7 +163,7 @@ fn all_mistakes_are_reported_at_once() {
 
 #[test]
 fn exactly_one_mechanism_with_all_its_flags() {
-    let first = |argv: &[&str]| refuse(argv, &[]).mistakes.remove(0);
+    let first = |argv: &[&str]| refuse(argv, &[]).errors.remove(0);
     let several = "multiple discovery or bootstrap flags are set. Choose one of \"initial-cluster\", \"discovery\", \"discovery-endpoints\" or \"discovery-srv\" (set are ";
     for (argv, set) in [
         (["--initial-cluster=a=http://a:1", "--discovery=http://d/t"], "--initial-cluster and --discovery)"),
@@ -229,7 +229,7 @@ fn missing_features_are_reported() {
 fn a_bad_file_is_refused() {
     let check = |yaml: &str, want: &[&str]| {
         let failure = refuse_file(yaml);
-        assert_eq!(failure.mistakes, want, "{yaml}");
+        assert_eq!(failure.errors, want, "{yaml}");
         assert_eq!(failure.exit_code, 1, "{yaml}");
     };
     check("initial-cluster-state: foo", &["unexpected clusterState \"foo\""]);
@@ -251,12 +251,12 @@ fn a_bad_file_is_refused() {
     for yaml in ["[", "- a", "a: &x [*x]", "\u{0}", "just text"] {
         let failure = refuse_file(yaml);
         assert!(
-            failure.mistakes[0].starts_with("could not parse the configuration file \"x\": "),
+            failure.errors[0].starts_with("could not parse the configuration file \"x\": "),
             "{yaml}: {failure}"
         );
     }
     assert_eq!(
-        refuse(&["--config-file=x"], &[]).mistakes,
+        refuse(&["--config-file=x"], &[]).errors,
         ["could not read the configuration file \"x\": entity not found"]
     );
 }
@@ -272,7 +272,7 @@ fn listeners_need_certificates() {
         &[],
     );
     assert_eq!(
-        config.check_listeners().unwrap_err().mistakes,
+        config.check_listeners().unwrap_err().errors,
         [
             "cannot listen on TLS for 127.0.1.11:2380: KeyFile and CertFile are not presented",
             "TLS key/cert (--cert-file, --key-file) must be provided for client url https://127.0.1.12:2379 with HTTPS scheme",

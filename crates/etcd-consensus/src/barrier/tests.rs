@@ -34,13 +34,13 @@ fn readers_share_the_next_request() {
     assert_eq!(barrier.poll(&mut core), ReadPoll::Sent);
     barrier.add("c");
     assert_eq!(barrier.poll(&mut core), ReadPoll::Idle, "one request at a time");
-    barrier.answer(ReadState { context: 99, index: 3 });
+    barrier.respond(ReadState { context: 99, index: 3 });
     assert_eq!(barrier.release(10), None, "the answer to a request of an earlier run");
-    barrier.answer(ReadState { context: 100, index: 7 });
+    barrier.respond(ReadState { context: 100, index: 7 });
     assert_eq!(barrier.release(6), None, "not applied yet");
     assert_eq!(barrier.release(7), Some((7, vec!["a", "b"])));
     assert_eq!(barrier.poll(&mut core), ReadPoll::Sent);
-    barrier.answer(ReadState { context: 101, index: 7 });
+    barrier.respond(ReadState { context: 101, index: 7 });
     assert_eq!(barrier.release(7), Some((7, vec!["c"])));
     assert!(barrier.is_empty());
 }
@@ -57,7 +57,7 @@ fn a_request_is_repeated_with_a_new_context() {
     assert_eq!(barrier.poll(&mut core), ReadPoll::Resent, "late");
     follow(&mut core, 3, 3);
     assert_eq!(barrier.poll(&mut core), ReadPoll::Resent, "another leader");
-    barrier.answer(ReadState { context: 100, index: 4 });
+    barrier.respond(ReadState { context: 100, index: 4 });
     assert_eq!(barrier.release(4), Some((4, vec!["a"])), "the first attempt began after the reader arrived");
 }
 

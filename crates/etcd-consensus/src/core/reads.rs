@@ -91,8 +91,8 @@ impl Core {
         let id = message.from;
         let Some(entry) = message.entries.into_iter().next() else { return };
         if id != self.id() && self.is_confirmed_by(id, &entry.data) {
-            let answer = answer(self.id(), id, self.term(), self.commit(), entry);
-            self.raw.raft.msgs.extend(to_raft(answer));
+            let response = respond(self.id(), id, self.term(), self.commit(), entry);
+            self.raw.raft.msgs.extend(to_raft(response));
         } else if id != self.id() {
             self.add_read_request(ReadRequest::Remote { id, entry });
         } else if let Some(context) = self.own_context(&entry.data) {
@@ -142,18 +142,18 @@ impl Core {
             if let Some(context) = self.own_context(&state.request_ctx) {
                 output.read_states.push(ReadState { context, index: state.index });
             } else if let Some(number) = self.round_number(&state.request_ctx) {
-                self.answer_requests(number, state.index, output);
+                self.respond_to_requests(number, state.index, output);
             }
         }
     }
 
-    fn answer_requests(&mut self, number: u64, index: u64, output: &mut Output) {
+    fn respond_to_requests(&mut self, number: u64, index: u64, output: &mut Output) {
         let (from, term) = (self.id(), self.term());
         for request in self.read_requests.confirm(number) {
             match request {
                 ReadRequest::Local(context) => output.read_states.push(ReadState { context, index }),
                 ReadRequest::Remote { id, entry } => {
-                    output.messages.push(answer(from, id, term, index, entry))
+                    output.messages.push(respond(from, id, term, index, entry))
                 }
             }
         }
@@ -179,7 +179,7 @@ impl Core {
 }
 
 /// Returns the answer to the request of another member.
-fn answer(from: u64, to: u64, term: u64, index: u64, request: raftpb::Entry) -> raftpb::Message {
+fn respond(from: u64, to: u64, term: u64, index: u64, request: raftpb::Entry) -> raftpb::Message {
     let r#type = MessageType::MsgReadIndexResp.into();
     raftpb::Message { r#type, from, to, term, index, entries: vec![request], ..raftpb::Message::default() }
 }

@@ -140,10 +140,10 @@ impl Raft {
     /// # Errors
     /// If too many readers are waiting, or the member stops.
     pub async fn read_index(&self) -> Result<u64, SubmitError> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.inner.reads.try_send(reply)?;
         self.inner.shared.report_reader();
-        answer.await.map_err(|_| SubmitError::Stopped)
+        response.await.map_err(|_| SubmitError::Stopped)
     }
 
     /// Waits until the writes to the log that began before this call are durable. Reads do not wait for them, so only
@@ -186,24 +186,24 @@ impl Raft {
     /// # Errors
     /// If this member is not the leader, `to` is not a voter, or the member stops.
     pub async fn transfer_leader(&self, to: u64) -> Result<(), TransferLeaderError> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.control(Control::Transfer { to, reply }).map_err(|_| TransferLeaderError::Stopped)?;
-        let outcome = answer.await.map_err(|_| TransferLeaderError::Stopped)?;
+        let outcome = response.await.map_err(|_| TransferLeaderError::Stopped)?;
         outcome.map_err(|source| TransferLeaderError::Refused { source })
     }
 
     /// Returns the best voter for [`Raft::transfer_leader`]; see [`Core::successor`](crate::Core::successor).
     pub async fn successor(&self) -> Option<u64> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.control(Control::Successor { reply }).ok()?;
-        answer.await.ok().flatten()
+        response.await.ok().flatten()
     }
 
     /// Returns the leader's knowledge about all members, or `None` if this member is not the leader or stops.
     pub async fn progress(&self) -> Option<Vec<Progress>> {
-        let (reply, answer) = oneshot::channel();
+        let (reply, response) = oneshot::channel();
         self.control(Control::Progress { reply }).ok()?;
-        answer.await.ok().flatten()
+        response.await.ok().flatten()
     }
 
     /// Skips the election timeout except for its last tick, so that a starting member does not wait

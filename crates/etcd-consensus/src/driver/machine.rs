@@ -126,11 +126,11 @@ impl ApplyContext {
     }
 
     fn ask(&self, change: AnyConfChange) -> Result<raftpb::ConfState, ApplyConfError> {
-        let (reply, answer) = bounded(1);
+        let (reply, response) = bounded(1);
         self.controls.send(Control::ConfChange { change, reply }).map_err(|_| ApplyConfError::Stopped)?;
         self.shared.wake();
-        let answer = answer.recv().map_err(|_| ApplyConfError::Stopped)?;
-        let state = answer.map_err(|source| ApplyConfError::Refused { source })?;
+        let response = response.recv().map_err(|_| ApplyConfError::Stopped)?;
+        let state = response.map_err(|source| ApplyConfError::Refused { source })?;
         self.set_conf_state(state.clone());
         Ok(state)
     }

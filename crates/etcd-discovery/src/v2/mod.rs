@@ -5,16 +5,16 @@
 //! <url>/<member id>    "infra0=http://10.0.1.10:2380"
 //! ```
 
-mod answer;
 mod http;
+mod reply;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use etcd_membership::Urls;
 
-use self::answer::{Answer, KeysError};
 use self::http::{Http, Reply};
+use self::reply::{KeysError, KeysResponse};
 use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::{DiscoveryError, shorten};
 use crate::join::{Registry, join, parse_size};
@@ -83,8 +83,8 @@ impl Registry for V2 {
             Ok(reply) => reply,
         };
         match parse_reply(&reply)? {
-            Ok(answer) => {
-                self.confirm(&id, answer.node.created_index).await;
+            Ok(response) => {
+                self.confirm(&id, response.node.created_index).await;
                 Ok(())
             }
             Err(error) if error.code == NODE_EXISTS => {
@@ -127,18 +127,18 @@ impl V2 {
     /// Returns whether the entry with this member's id is the one that this member has sent.
     async fn is_registered(&self, local: &Local) -> Result<bool, Failure> {
         let reply = self.http.get(&[&local.id.to_string()], PLAIN).await?;
-        let answer = parse_reply(&reply)?.map_err(|error| refused(&error))?;
-        Ok(answer.node.value.as_deref() == Some(&local.value))
+        let response = parse_reply(&reply)?.map_err(|error| refused(&error))?;
+        Ok(response.node.value.as_deref() == Some(&local.value))
     }
 }
 
 /// Returns the size of the cluster from an answer.
 fn size_in(reply: &Reply, url: impl FnOnce() -> String) -> Result<usize, Failure> {
     match parse_reply(reply)? {
-        Ok(answer) => Ok(parse_size(answer.node.value.as_deref().unwrap_or_default())?),
+        Ok(response) => Ok(parse_size(response.node.value.as_deref().unwrap_or_default())?),
         Err(error) if error.code == KEY_NOT_FOUND => {
-            let (config, answer) = (format!("{}/_config", url()), Some(shorten(&error.to_string())));
-            Err(DiscoveryError::SizeMissing { config, answer }.into())
+            let (config, response) = (format!("{}/_config", url()), Some(shorten(&error.to_string())));
+            Err(DiscoveryError::SizeMissing { config, response }.into())
         }
         Err(error) => Err(refused(&error)),
     }
@@ -146,11 +146,11 @@ fn size_in(reply: &Reply, url: impl FnOnce() -> String) -> Result<usize, Failure
 
 /// Returns the members, and the index of the last change that the answer contains.
 fn entries_in(reply: &Reply) -> Result<(Vec<Entry>, u64), Failure> {
-    let answer = parse_reply(reply)?.map_err(|error| refused(&error))?;
+    let response = parse_reply(reply)?.map_err(|error| refused(&error))?;
     let mut ids = BTreeSet::new();
-    let mut last = answer.node.modified_index;
+    let mut last = response.node.modified_index;
     let mut entries = Vec::new();
-    for node in answer.node.nodes.into_iter().filter(|node| !node.dir) {
+    for node in response.node.nodes.into_iter().filter(|node| !node.dir) {
         last = last.max(node.modified_index);
         let id = node.key.rsplit('/').next().unwrap_or_default().to_owned();
         if id.starts_with('_') {
@@ -167,7 +167,10 @@ fn entries_in(reply: &Reply) -> Result<(Vec<Entry>, u64), Failure> {
 }
 
 /// Parses an answer both as size and as members; see [`crate::fuzz`].
-pub(crate) fn fuzz_answer(status: u16, body: &[u8]) -> (Result<usize, Failure>, Result<Vec<Entry>, Failure>) {
+pub(crate) fn fuzz_response(
+    status: u16,
+    body: &[u8],
+) -> (Result<usize, Failure>, Result<Vec<Entry>, Failure>) {
     let status = reqwest::StatusCode::from_u16(status).unwrap_or_default();
     let reply = Reply { status, index: None, body: body.to_vec() };
     let size = size_in(&reply, || "http://127.0.0.1:2379/token".to_owned());
@@ -179,11 +182,11 @@ fn refused(error: &KeysError) -> Failure {
 }
 
 /// Parses an answer: the requested node, or the service's own error.
-fn parse_reply(reply: &Reply) -> Result<Result<Answer, KeysError>, Failure> {
+fn parse_reply(reply: &Reply) -> Result<Result<KeysResponse, KeysError>, Failure> {
     let bad = |reason: String| Failure::Permanent(DiscoveryError::BadEndpoint { reason });
     if reply.status.is_success() {
         return match serde_json::from_slice(&reply.body) {
-            Ok(answer) => Ok(Ok(answer)),
+            Ok(response) => Ok(Ok(response)),
             Err(_) => {
                 Err(bad(format!("its answer is not JSON of the v2 keys API, but {:?}", excerpt(&reply.body))))
             }

@@ -81,8 +81,8 @@ impl Registry for V3 {
     async fn size(&mut self) -> Result<usize, Failure> {
         let key = self.keys.size();
         let request = RangeRequest { key: key.clone().into(), ..RangeRequest::default() };
-        let answer = self.service.range(request).await?;
-        size_in(&answer, key)
+        let response = self.service.range(request).await?;
+        size_in(&response, key)
     }
 
     async fn entries(&mut self) -> Result<(Vec<Entry>, i64), Failure> {
@@ -93,9 +93,9 @@ impl Registry for V3 {
             range_end: range_end.into(),
             ..RangeRequest::default()
         };
-        let answer = self.service.range(request).await?;
-        let revision = answer.header.as_ref().map_or(0, |header| header.revision);
-        Ok((entries_in(&answer, &members), revision))
+        let response = self.service.range(request).await?;
+        let revision = response.header.as_ref().map_or(0, |header| header.revision);
+        Ok((entries_in(&response, &members), revision))
     }
 
     async fn register(&mut self, local: &Local) -> Result<(), Failure> {
@@ -112,17 +112,17 @@ impl Registry for V3 {
 }
 
 /// Returns the size of the cluster, which must be stored under `key`.
-fn size_in(answer: &RangeResponse, key: String) -> Result<usize, Failure> {
-    match answer.kvs.first() {
+fn size_in(response: &RangeResponse, key: String) -> Result<usize, Failure> {
+    match response.kvs.first() {
         Some(kv) => Ok(parse_size(&String::from_utf8_lossy(&kv.value))?),
-        None => Err(DiscoveryError::SizeMissing { config: key, answer: None }.into()),
+        None => Err(DiscoveryError::SizeMissing { config: key, response: None }.into()),
     }
 }
 
 /// Returns the members. Their keys begin with `members`.
-fn entries_in(answer: &RangeResponse, members: &str) -> Vec<Entry> {
+fn entries_in(response: &RangeResponse, members: &str) -> Vec<Entry> {
     let mut ids = BTreeSet::new();
-    let mut entries: Vec<Entry> = answer.kvs.iter().filter_map(|kv| entry(members, kv)).collect();
+    let mut entries: Vec<Entry> = response.kvs.iter().filter_map(|kv| entry(members, kv)).collect();
     entries.retain(|entry| {
         let is_new = ids.insert(entry.id.clone());
         if !is_new {
@@ -134,9 +134,9 @@ fn entries_in(answer: &RangeResponse, members: &str) -> Vec<Entry> {
 }
 
 /// Parses an answer for the token `t` both as size and as members; see [`crate::fuzz`].
-pub(crate) fn fuzz_answer(answer: &RangeResponse) -> (Result<usize, Failure>, Vec<Entry>) {
+pub(crate) fn fuzz_response(response: &RangeResponse) -> (Result<usize, Failure>, Vec<Entry>) {
     let keys = Keys { prefix: "/_etcd/registry/t/".to_owned() };
-    (size_in(answer, keys.size()), entries_in(answer, &keys.members()))
+    (size_in(response, keys.size()), entries_in(response, &keys.members()))
 }
 
 /// Returns the member in a key-value pair, or `None` if the pair is not a valid registration.

@@ -70,16 +70,16 @@ impl Service {
         let connection = self.connection().await?;
         let mut client = KvClient::new(connection.channel.clone());
         let limit = self.options.request_timeout;
-        let answer = within(limit, client.range(connection.request(request))).await;
-        answer.map(Response::into_inner).map_err(|status| self.failed(&status))
+        let response = within(limit, client.range(connection.request(request))).await;
+        response.map(Response::into_inner).map_err(|status| self.failed(&status))
     }
 
     pub(super) async fn put(&mut self, request: PutRequest) -> Result<(), Failure> {
         let connection = self.connection().await?;
         let mut client = KvClient::new(connection.channel.clone());
         let limit = self.options.request_timeout;
-        let answer = within(limit, client.put(connection.request(request))).await;
-        answer.map(drop).map_err(|status| self.failed(&status))
+        let response = within(limit, client.put(connection.request(request))).await;
+        response.map(drop).map_err(|status| self.failed(&status))
     }
 
     /// Waits for the first event from `revision` on, or until `limit` has passed.
@@ -136,10 +136,10 @@ impl Service {
             password: self.options.password.expose().to_owned(),
         };
         let mut client = AuthClient::new(channel.clone());
-        let answer = within(self.options.request_timeout, client.authenticate(request)).await;
-        match answer {
-            Ok(answer) => {
-                let token = answer.into_inner().token.parse();
+        let response = within(self.options.request_timeout, client.authenticate(request)).await;
+        match response {
+            Ok(response) => {
+                let token = response.into_inner().token.parse();
                 token.map(Some).map_err(|_| Status::internal("the service returned an invalid token"))
             }
             // If authentication is off, the user is ignored, as in etcd's client.
@@ -163,9 +163,9 @@ impl Service {
     }
 }
 
-async fn within<T>(limit: Duration, answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
-    match timeout(limit, answer).await {
-        Ok(answer) => answer,
+async fn within<T>(limit: Duration, response: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    match timeout(limit, response).await {
+        Ok(response) => response,
         Err(_) => Err(Status::deadline_exceeded("context deadline exceeded")),
     }
 }
@@ -177,12 +177,12 @@ async fn first_event(connection: &Connection, request: WatchRequest) -> Result<(
     let _room_for_one = requests.try_send(request);
     let stream = tokio_stream::wrappers::ReceiverStream::new(stream);
     let mut client = WatchClient::new(connection.channel.clone());
-    let mut answers = client.watch(connection.request(stream)).await?.into_inner();
-    while let Some(answer) = answers.message().await? {
-        if answer.canceled && answer.cancel_reason.contains("permission denied") {
-            return Err(Status::permission_denied(answer.cancel_reason));
+    let mut responses = client.watch(connection.request(stream)).await?.into_inner();
+    while let Some(response) = responses.message().await? {
+        if response.canceled && response.cancel_reason.contains("permission denied") {
+            return Err(Status::permission_denied(response.cancel_reason));
         }
-        if answer.canceled || !answer.events.is_empty() {
+        if response.canceled || !response.events.is_empty() {
             break;
         }
     }

@@ -78,8 +78,8 @@ async fn a_service_that_starts_late() {
     assert_eq!(*late.1.lock().unwrap(), [2, 4, 8]);
 }
 
-/// Starts a server that reads a request, and then writes `answer` once or repeatedly.
-async fn raw(answer: &'static [u8], repeat: bool) -> String {
+/// Starts a server that reads a request, and then writes `response` once or repeatedly.
+async fn raw(response: &'static [u8], repeat: bool) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     tokio::spawn(async move {
@@ -87,7 +87,7 @@ async fn raw(answer: &'static [u8], repeat: bool) -> String {
             tokio::spawn(async move {
                 let mut buffer = [0; 4096];
                 let _request = stream.read(&mut buffer).await;
-                while stream.write_all(answer).await.is_ok() && repeat {}
+                while stream.write_all(response).await.is_ok() && repeat {}
                 // Keep the connection open.
                 while stream.read(&mut buffer).await.is_ok_and(|length| length > 0) {}
             });
@@ -98,12 +98,12 @@ async fn raw(answer: &'static [u8], repeat: bool) -> String {
 
 #[tokio::test]
 async fn a_service_that_does_not_answer() {
-    for answer in ["", "HTTP/1.1 200 OK\r\n", "HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\n{"] {
-        let url = raw(answer.as_bytes(), false).await;
+    for response in ["", "HTTP/1.1 200 OK\r\n", "HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\n{"] {
+        let url = raw(response.as_bytes(), false).await;
         assert_eq!(
             join(&with_short_timeout(&url), 0).await.unwrap_err(),
             DiscoveryError::Timeout,
-            "{answer:?}"
+            "{response:?}"
         );
     }
 }

@@ -61,17 +61,17 @@ impl Keys {
 
     pub(crate) fn serve_on(self: &Arc<Self>, listener: TcpListener) {
         let keys = Arc::clone(self);
-        let router = axum::Router::new().fallback(async move |request: Request| keys.answer(request).await);
+        let router = axum::Router::new().fallback(async move |request: Request| keys.respond(request).await);
         tokio::spawn(async move { axum::serve(listener, router).await });
     }
 
-    pub(crate) async fn answer(&self, request: Request) -> Response {
+    pub(crate) async fn respond(&self, request: Request) -> Response {
         let (head, body) = request.into_parts();
         let path = head.uri.path().strip_prefix("/v2/keys/token").unwrap_or_default().to_owned();
         let query = head.uri.query().unwrap_or_default().to_owned();
         self.requests.lock().unwrap().push(format!("{} {path}?{query}", head.method));
-        if let Some(answer) = (self.interceptor)(&head.method, &path) {
-            return answer;
+        if let Some(response) = (self.interceptor)(&head.method, &path) {
+            return response;
         }
         let name = path.trim_start_matches('/');
         let body = axum::body::to_bytes(body, 1 << 20).await.unwrap();

@@ -54,10 +54,10 @@ impl Go {
         let request = client().put(format!("{url}/_config/size")).body(format!("value={size}"));
         let request = request.header("content-type", "application/x-www-form-urlencoded");
         // The server may not be ready yet.
-        let mut answer = request.try_clone().unwrap().send().await;
-        while !answer.as_ref().is_ok_and(|answer| answer.status().is_success()) {
+        let mut response = request.try_clone().unwrap().send().await;
+        while !response.as_ref().is_ok_and(|response| response.status().is_success()) {
             tokio::time::sleep(std::time::Duration::from_millis(50)).await; // between two looks
-            answer = request.try_clone().unwrap().send().await;
+            response = request.try_clone().unwrap().send().await;
         }
         url
     }

@@ -72,7 +72,7 @@ impl Https {
         let url = format!("https://{}/v2/keys/token", listener.local_addr().unwrap());
         let keys = Keys::new("1");
         let router = axum::Router::new()
-            .fallback(async move |request: axum::extract::Request| keys.answer(request).await);
+            .fallback(async move |request: axum::extract::Request| keys.respond(request).await);
         let listener = Listener(listener, TlsAcceptor::from(Arc::new(config)));
         tokio::spawn(async move { axum::serve(listener, router).await });
         Self { url, roots, identity: issue("client") }

@@ -31,14 +31,14 @@ impl<S: Service> Port<S> {
         unread: Arc<Backpressure>,
     ) -> impl Graceful + use<S, T> {
         let service = self.service.clone();
-        let answer = service_fn(move |request| match host::check(&request) {
+        let response = service_fn(move |request| match host::check(&request) {
             Ok(()) => {
                 let open = shared_slot.as_ref().map(OpenRequest::new);
-                let answer = service.answer(request, &client);
+                let response = service.handle(request, &client);
                 let unread = Arc::clone(&unread);
-                let answer =
-                    answer.map(|answer| answer.map(|body| Either::Left(Guarded::new(body, unread, open))));
-                answer.map(Ok::<_, Infallible>).left_future()
+                let response = response
+                    .map(|response| response.map(|body| Either::Left(Guarded::new(body, unread, open))));
+                response.map(Ok::<_, Infallible>).left_future()
             }
             Err(reason) => ready(Ok(host::refuse(reason).map(Either::Right))).right_future(),
         });
@@ -51,7 +51,7 @@ impl<S: Service> Port<S> {
             .max_buf_size(max_header_bytes)
             // As in etcd, a request for a lock or watch ends when the client closes the connection.
             .half_close(false);
-        builder.serve_connection(TokioIo::new(stream), answer).with_upgrades()
+        builder.serve_connection(TokioIo::new(stream), response).with_upgrades()
     }
 }
 

@@ -46,11 +46,12 @@ impl<S: Service> Port<S> {
         let stream = Layered::new(stream, PingLimiter::new(options.keep_alive_min_time, calls.clone()));
         let counted = Arc::clone(&unread);
         let is_limited = options.keep_alive_min_time.is_some();
-        let answer = service_fn(move |request| {
+        let response = service_fn(move |request| {
             let open = (is_limited.then(|| calls.clone()), shared_slot.as_ref().map(OpenRequest::new));
-            let answer = service.answer(request, &client);
+            let response = service.handle(request, &client);
             let unread = Arc::clone(&counted);
-            answer.map(|answer| Ok::<_, Infallible>(answer.map(|body| Guarded::new(body, unread, open))))
+            response
+                .map(|response| Ok::<_, Infallible>(response.map(|body| Guarded::new(body, unread, open))))
         });
         let max_header_bytes = self.options.max_header_bytes.max(8 << 10);
         let stream = Layered::new(stream, AuthorityRewriter::new(max_header_bytes));
@@ -67,7 +68,7 @@ impl<S: Service> Port<S> {
             .max_local_error_reset_streams(RESET_STREAMS)
             .keep_alive_interval(options.keep_alive_interval)
             .keep_alive_timeout(options.keep_alive_timeout);
-        builder.serve_connection(TokioIo::new(stream), answer)
+        builder.serve_connection(TokioIo::new(stream), response)
     }
 }
 

@@ -26,9 +26,9 @@ impl Rule {
     /// Counts a ping. Returns whether the client has pinged too often. The first ping after a part of a
     /// response is always allowed and clears the strikes, because clients use such pings to measure the
     /// connection.
-    pub(super) fn is_too_many(&mut self, now: Instant, has_calls: bool, has_answered: bool) -> bool {
+    pub(super) fn is_too_many(&mut self, now: Instant, has_calls: bool, has_responded: bool) -> bool {
         let last = self.last.replace(now);
-        if has_answered {
+        if has_responded {
             self.strikes = 0;
             return false;
         }

@@ -22,9 +22,9 @@ const MIN: Duration = Duration::from_secs(5);
 fn check(pings: &[(u64, bool, bool, bool)]) {
     let mut rule = Rule::new(MIN);
     let start = Instant::now();
-    for (seconds, has_calls, has_answered, expected) in pings {
+    for (seconds, has_calls, has_responded, expected) in pings {
         let now = start + Duration::from_secs(*seconds);
-        assert_eq!(rule.is_too_many(now, *has_calls, *has_answered), *expected, "at {seconds} s: {pings:?}");
+        assert_eq!(rule.is_too_many(now, *has_calls, *has_responded), *expected, "at {seconds} s: {pings:?}");
     }
 }
 

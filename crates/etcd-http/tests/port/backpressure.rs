@@ -50,8 +50,8 @@ async fn responses_wait_until_others_are_read() {
     assert_eq!(port.large.load(Ordering::Relaxed), 32, "responses of 1 MiB");
 
     let mut sizes = Vec::new();
-    for answer in unread {
-        sizes.push(answer.into_body().collect().await.unwrap().to_bytes().len());
+    for response in unread {
+        sizes.push(response.into_body().collect().await.unwrap().to_bytes().len());
     }
     for call in calls {
         sizes.push(call.await.unwrap().into_body().collect().await.unwrap().to_bytes().len());
@@ -68,9 +68,9 @@ async fn a_client_that_does_not_read_loses_its_connection_to_others() {
         unread.push(get(&greedy, "/large").await.unwrap());
     }
     let modest = handshake(connect_from("127.0.0.1", port.address).await).await;
-    let answer = get(&modest, "/large").await.unwrap().into_body().collect().await.unwrap();
-    assert_eq!(answer.to_bytes().len(), LARGE);
-    for answer in unread {
-        assert!(answer.into_body().collect().await.is_err(), "the connection is closed");
+    let response = get(&modest, "/large").await.unwrap().into_body().collect().await.unwrap();
+    assert_eq!(response.to_bytes().len(), LARGE);
+    for response in unread {
+        assert!(response.into_body().collect().await.is_err(), "the connection is closed");
     }
 }

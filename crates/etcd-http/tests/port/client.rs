@@ -26,8 +26,9 @@ pub(crate) async fn ask(address: SocketAddr, request: &str) -> String {
 /// Does the same on an existing connection.
 pub(crate) async fn ask_over(mut stream: impl AsyncRead + AsyncWrite + Unpin, request: &str) -> String {
     stream.write_all(request.as_bytes()).await.unwrap();
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     // The connection may also end with a reset.
-    let _ended = timeout(DEADLINE, stream.read_to_end(&mut answer)).await.expect("the connection stays open");
-    String::from_utf8_lossy(&answer).into_owned()
+    let _ended =
+        timeout(DEADLINE, stream.read_to_end(&mut response)).await.expect("the connection stays open");
+    String::from_utf8_lossy(&response).into_owned()
 }

@@ -27,7 +27,7 @@ struct Page {
 impl Service for Page {
     type Body = Full<Bytes>;
 
-    fn answer(
+    fn handle(
         &self,
         request: Request<Incoming>,
         client: &Client,

@@ -141,7 +141,7 @@ fn interrupts_slow_readers() {
     txn.commit().unwrap();
     assert!(compaction.wait(Duration::from_secs(30)));
     assert!(matches!(view.check_complete(Revision::end_of(4)), Err(RangeError::Missing { .. })));
-    fixture.mark = 1000;
+    fixture.consistent_index = 1000;
 }
 
 #[test]
@@ -278,7 +278,7 @@ fn readers_see_complete_revisions_while_databases_are_replaced() {
             let mut newest = 0;
             while !stop.load(Ordering::Relaxed) {
                 let (response, revision) = match store.range(&range("a", "c")) {
-                    Ok(answer) => answer,
+                    Ok(reply) => reply,
                     // The rows are replaced before the index. This can take longer than all attempts of a reader.
                     Err(RangeError::Missing { .. }) => continue,
                     Err(error) => panic!("{error:?}"),

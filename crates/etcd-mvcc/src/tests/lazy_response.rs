@@ -21,13 +21,13 @@ fn txn(operations: Vec<Request>) -> TxnRequest {
 
 fn run(fixture: &mut Fixture, request: &TxnRequest) -> LazyResponse<TxnResponse> {
     let mut txn = fixture.begin();
-    let answer = txn.txn(request, &|_| true).unwrap();
+    let response = txn.txn(request, &|_| true).unwrap();
     txn.commit().unwrap();
-    answer
+    response
 }
 
 /// Returns the values in the response of each operation.
-fn values(answer: TxnResponse) -> Vec<Vec<String>> {
+fn values(reply: TxnResponse) -> Vec<Vec<String>> {
     let text = |kv: etcd_proto::mvccpb::KeyValue| String::from_utf8_lossy(&kv.value).into_owned();
     let of = |response| match response {
         Some(Response::ResponseRange(range)) => range.kvs.into_iter().map(text).collect(),
@@ -36,7 +36,7 @@ fn values(answer: TxnResponse) -> Vec<Vec<String>> {
         Some(Response::ResponseTxn(txn)) => values(txn).concat(),
         None => Vec::new(),
     };
-    answer.responses.into_iter().map(|op| of(op.response)).collect()
+    reply.responses.into_iter().map(|op| of(op.response)).collect()
 }
 
 #[test]
@@ -52,9 +52,9 @@ fn the_writer_does_not_read_the_rows_of_responses() {
         Request::RequestPut(PutRequest { prev_kv: true, ..put("a", "2") }),
         Request::RequestDeleteRange(DeleteRangeRequest { prev_kv: true, ..delete("a", "") }),
     ]);
-    let mut answer = run(&mut fixture, &request);
+    let mut response = run(&mut fixture, &request);
     assert_eq!(fixture.store.revision(), 3, "the changes were committed");
-    let read = answer.read(&mut Budget::unlimited());
+    let read = response.read(&mut Budget::unlimited());
     assert!(matches!(read, Err(RangeError::Missing { main: 2, sub: 0 })), "{read:?}");
 }
 
@@ -65,7 +65,7 @@ fn later_changes_do_not_affect_a_response() {
     fixture.put("b", "1");
     let all = || Request::RequestRange(range("a", "z"));
     let nested = txn(vec![Request::RequestPut(PutRequest { prev_kv: true, ..put("a", "3") }), all()]);
-    let mut answer = run(
+    let mut response = run(
         &mut fixture,
         &txn(vec![
             all(),
@@ -81,10 +81,10 @@ fn later_changes_do_not_affect_a_response() {
     let compaction = txn.compact(5).unwrap();
     txn.commit().unwrap();
     assert!(!compaction.wait(Duration::from_millis(100)), "it waits for the answer");
-    let seen = values(answer.read(&mut Budget::unlimited()).unwrap());
+    let seen = values(response.read(&mut Budget::unlimited()).unwrap());
     let expected: [&[&str]; 6] = [&["1", "1"], &["1"], &["1"], &["2", "3", "1"], &["3", "1"], &[]];
     assert_eq!(seen, expected);
-    drop(answer);
+    drop(response);
     assert!(compaction.wait(Duration::from_secs(30)));
 }
 
@@ -97,17 +97,17 @@ fn reading_stops_at_the_budget_and_continues_with_a_new_one() {
     let one = |key| Request::RequestRange(range(key, ""));
     let request = txn(vec![one("a"), one("b"), one("c")]);
     let wanted = || true;
-    let mut answer = run(&mut fixture, &request);
+    let mut response = run(&mut fixture, &request);
     for bytes in [0, 1500, 1200] {
-        let read = answer.read(&mut Budget::new(100, bytes, &wanted));
+        let read = response.read(&mut Budget::new(100, bytes, &wanted));
         assert!(matches!(read, Err(RangeError::OverBudget)), "{bytes} bytes: {read:?}");
     }
     // Two ranges were already read.
-    let read = answer.read(&mut Budget::new(100, 1500, &wanted)).unwrap();
+    let read = response.read(&mut Budget::new(100, 1500, &wanted)).unwrap();
     assert_eq!(values(read).concat().concat().len(), 3000);
 
-    let mut answer = run(&mut fixture, &request);
-    let abandoned = answer.read(&mut Budget::new(100, 1 << 20, &|| false));
+    let mut response = run(&mut fixture, &request);
+    let abandoned = response.read(&mut Budget::new(100, 1 << 20, &|| false));
     assert!(matches!(abandoned, Err(RangeError::Abandoned)));
 
     let check = |keys, bytes| {
@@ -145,7 +145,9 @@ fn counts_and_compares_need_a_budget_of_keys() {
         };
         let request = TxnRequest { compare: vec![compare], ..TxnRequest::default() };
         let decided = fixture.store.read_txn(&request, &mut Budget::new(keys, most_bytes, &wanted));
-        decided.and_then(|mut answer| answer.read(&mut Budget::unlimited())).map(|answer| answer.succeeded)
+        decided
+            .and_then(|mut response| response.read(&mut Budget::unlimited()))
+            .map(|response| response.succeeded)
     };
     let version = |version| TargetUnion::Version(version);
     let value = |value: &str| TargetUnion::Value(bytes(value));

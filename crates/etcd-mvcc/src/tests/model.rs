@@ -74,7 +74,7 @@ struct Expected {
     keys: Keys,
     events: Vec<(EventType, KeyValue)>,
     /// Checks of the responses. They run after the transaction has committed.
-    answers: Vec<Box<dyn FnOnce()>>,
+    responses: Vec<Box<dyn FnOnce()>>,
 }
 
 /// Returns a check that reads a response and compares it.
@@ -89,7 +89,7 @@ fn answers_with<T: Default + PartialEq + std::fmt::Debug + 'static>(
 fn apply(txn: &mut crate::WriteTxn<'_>, model: &Model, ops: &[Op]) -> Expected {
     let mut keys = model.now();
     let mut events = Vec::new();
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     let header = |revision| Some(ResponseHeader { revision, ..ResponseHeader::default() });
     let next = model.current + 1;
     for op in ops {
@@ -111,7 +111,7 @@ fn apply(txn: &mut crate::WriteTxn<'_>, model: &Model, ops: &[Op]) -> Expected {
                     continue;
                 }
                 let expected = PutResponse { header: header(next), prev_kv: old.clone() };
-                answers.push(answers_with(response.unwrap(), expected));
+                responses.push(answers_with(response.unwrap(), expected));
                 let kept = old.clone().unwrap_or_default();
                 let pair = KeyValue {
                     key: key.clone().into(),
@@ -154,7 +154,7 @@ fn apply(txn: &mut crate::WriteTxn<'_>, model: &Model, ops: &[Op]) -> Expected {
                     deleted: gone.len() as i64,
                     prev_kvs: gone,
                 };
-                answers.push(answers_with(response, expected));
+                responses.push(answers_with(response, expected));
             }
         }
         // A range sees the earlier changes of its transaction, but not the later ones.
@@ -174,9 +174,9 @@ fn apply(txn: &mut crate::WriteTxn<'_>, model: &Model, ops: &[Op]) -> Expected {
             succeeded: true,
             responses: vec![ResponseOp { response: Some(Response::ResponseRange(seen)) }],
         };
-        answers.push(answers_with(txn.txn(&look, &|_| true).unwrap(), expected));
+        responses.push(answers_with(txn.txn(&look, &|_| true).unwrap(), expected));
     }
-    Expected { keys, events, answers }
+    Expected { keys, events, responses }
 }
 
 /// All keys except `\0`, which no test uses.
@@ -273,9 +273,9 @@ fn run(steps: Vec<Step>) {
         match step {
             Step::Commit(ops) => {
                 let mut txn = fixture.begin();
-                let Expected { keys, events, answers } = apply(&mut txn, &model, &ops);
+                let Expected { keys, events, responses } = apply(&mut txn, &model, &ops);
                 let committed = txn.commit().unwrap();
-                answers.into_iter().for_each(|check| check());
+                responses.into_iter().for_each(|check| check());
                 if !events.is_empty() {
                     model.current += 1;
                     model.revisions.insert(model.current, keys);

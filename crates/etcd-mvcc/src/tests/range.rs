@@ -29,9 +29,9 @@ fn fixture() -> Fixture {
 }
 
 /// Formats a response: keys with values, `+` if there are more keys, and the count.
-fn answer(fixture: &Fixture, request: &RangeRequest) -> String {
+fn respond(fixture: &Fixture, request: &RangeRequest) -> String {
     let (response, revision) = match read_both_ways(&fixture.store, request) {
-        Ok(answer) => answer,
+        Ok(reply) => reply,
         Err(error) => return error.to_string(),
     };
     assert_eq!(revision, 8);
@@ -49,7 +49,7 @@ fn answer(fixture: &Fixture, request: &RangeRequest) -> String {
 fn intervals() {
     let fixture = fixture();
     let check = |key: &str, end: &str, want: &str| {
-        assert_eq!(answer(&fixture, &range(key, end)), want, "{key:?} {end:?}")
+        assert_eq!(respond(&fixture, &range(key, end)), want, "{key:?} {end:?}")
     };
     check("b", "", "b9 =1");
     check("a", "", "=0");
@@ -67,7 +67,7 @@ fn revisions() {
     let fixture = fixture();
     let check = |revision: i64, want: &str| {
         let request = RangeRequest { revision, ..range("a", "z") };
-        assert_eq!(answer(&fixture, &request), want, "at {revision}");
+        assert_eq!(respond(&fixture, &request), want, "at {revision}");
     };
     check(-1, "b9 c3 d2 e1 f1 =5");
     check(0, "b9 c3 d2 e1 f1 =5");
@@ -79,7 +79,7 @@ fn revisions() {
     check(8, "b9 c3 d2 e1 f1 =5");
     check(9, "mvcc: required revision is a future revision");
     let old = RangeRequest { revision: 4, ..range("b", "") };
-    assert_eq!(answer(&fixture, &old), "b4 =1");
+    assert_eq!(respond(&fixture, &old), "b4 =1");
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn limits_counts_and_keys() {
     let check = |change: fn(&mut RangeRequest), want: &str| {
         let mut request = range("a", "z");
         change(&mut request);
-        assert_eq!(answer(&fixture, &request), want, "{request:?}");
+        assert_eq!(respond(&fixture, &request), want, "{request:?}");
     };
     check(|r| r.limit = 2, "b9 c3 +5");
     check(|r| r.limit = 5, "b9 c3 d2 e1 f1 =5");
@@ -118,7 +118,7 @@ fn orders() {
     let check = |target: Target, order: Order, limit: i64, want: &str| {
         let request =
             RangeRequest { sort_target: target as i32, sort_order: order as i32, limit, ..range("a", "z") };
-        assert_eq!(answer(&fixture, &request), want, "{target:?} {order:?} {limit}");
+        assert_eq!(respond(&fixture, &request), want, "{target:?} {order:?} {limit}");
     };
     check(Target::Key, Order::None, 0, "b9 c3 d2 e1 f1 =5");
     check(Target::Key, Order::Ascend, 2, "b9 c3 +5");
@@ -144,7 +144,7 @@ fn filters_do_not_change_the_count() {
     let check = |change: fn(&mut RangeRequest), want: &str| {
         let mut request = range("a", "z");
         change(&mut request);
-        assert_eq!(answer(&fixture, &request), want, "{request:?}");
+        assert_eq!(respond(&fixture, &request), want, "{request:?}");
     };
     check(|r| r.min_mod_revision = 5, "b9 d2 e1 f1 =5");
     check(|r| r.max_mod_revision = 5, "b9 c3 =5");
@@ -161,7 +161,7 @@ fn compacted_revisions_are_refused() {
     fixture.compact(5);
     let check = |revision: i64, want: &str| {
         let request = RangeRequest { revision, ..range("a", "z") };
-        assert_eq!(answer(&fixture, &request), want, "at {revision}");
+        assert_eq!(respond(&fixture, &request), want, "at {revision}");
         let one = RangeRequest { revision, ..range("b", "") };
         assert_eq!(read_both_ways(&fixture.store, &one).is_err(), revision == 4, "at {revision}");
     };

@@ -291,7 +291,7 @@ fn other_changes_of_an_entry_are_committed_together() {
     txn.batch().put(etcd_storage::Bucket::META, "term", "7");
     assert_eq!(txn.commit().unwrap().revision, 1);
     assert_eq!(fixture.storage.get(etcd_storage::Bucket::META, b"term").unwrap().unwrap(), "7");
-    assert_eq!(fixture.storage.commit().unwrap(), fixture.mark);
+    assert_eq!(fixture.storage.commit().unwrap(), fixture.consistent_index);
 }
 
 #[test]

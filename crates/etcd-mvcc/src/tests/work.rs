@@ -37,10 +37,10 @@ fn visited(fixture: &mut Fixture, request: &TxnRequest) -> (u64, Vec<i64>) {
     let visited = |fixture: &Fixture| fixture.store.inner().index.visited.load(Ordering::Relaxed);
     let before = visited(fixture);
     let mut txn = fixture.begin();
-    let answer = txn.txn(request, &|_| true).unwrap().read(&mut Budget::unlimited()).unwrap();
+    let response = txn.txn(request, &|_| true).unwrap().read(&mut Budget::unlimited()).unwrap();
     txn.commit().unwrap();
-    assert!(answer.succeeded);
-    let deleted = answer.responses.iter().filter_map(|op| match &op.response {
+    assert!(response.succeeded);
+    let deleted = response.responses.iter().filter_map(|op| match &op.response {
         Some(Response::ResponseDeleteRange(delete)) => Some(delete.deleted),
         _ => None,
     });

@@ -323,7 +323,7 @@ impl Member {
         };
         tokio::pin!(answered);
         tokio::select! {
-            answer = &mut answered => answer,
+            reply = &mut answered => reply,
             _ended = driver => answered.await,
         }
     }

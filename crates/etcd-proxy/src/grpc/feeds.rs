@@ -95,14 +95,14 @@ pub(super) struct Subscription {
 
 /// The reason why there is no subscription.
 #[derive(Debug)]
-pub(super) enum Refusal {
+pub(super) enum SubscribeError {
     /// The member has rejected the watcher.
     Member(WatchResponse),
     /// The call has failed.
     Call(Status),
 }
 
-impl From<Status> for Refusal {
+impl From<Status> for SubscribeError {
     fn from(status: Status) -> Self {
         Self::Call(status)
     }
@@ -123,7 +123,7 @@ impl Feeds {
         target: &Target,
         start: i64,
         headers: &HeaderMap,
-    ) -> Result<Subscription, Refusal> {
+    ) -> Result<Subscription, SubscribeError> {
         match timeout(OPEN_TIMEOUT, self.find_or_open(target, start, headers)).await {
             Ok(found) => found,
             Err(_) => Err(Status::unavailable("etcdserver: request timed out").into()),
@@ -135,7 +135,7 @@ impl Feeds {
         target: &Target,
         start: i64,
         headers: &HeaderMap,
-    ) -> Result<Subscription, Refusal> {
+    ) -> Result<Subscription, SubscribeError> {
         let group = self.group(target);
         loop {
             if group.is_open() {
@@ -185,7 +185,7 @@ impl Feeds {
         group: &Arc<Group>,
         start: i64,
         headers: &HeaderMap,
-    ) -> Result<Subscription, Refusal> {
+    ) -> Result<Subscription, SubscribeError> {
         let create = WatchCreateRequest {
             key: group.target.key.clone(),
             range_end: group.target.range_end.clone(),
@@ -201,7 +201,7 @@ impl Feeds {
         let mut responses = self.0.cluster.open(&path, headers, queued(queue)).await?;
         let created: WatchResponse = decode(responses.expect().await?)?;
         if created.canceled {
-            return Err(Refusal::Member(created));
+            return Err(SubscribeError::Member(created));
         }
         let header = created.header.unwrap_or_default();
         let first = if start == 0 { header.revision + 1 } else { start };

@@ -44,9 +44,9 @@ impl Proxy {
         let message = call.requests.expect().await?;
         let mut request: RangeRequest = decode(message.clone())?;
         if let Some(leasing) = &self.leasing
-            && let Some(answer) = leasing.read(&call, &request).await
+            && let Some(response) = leasing.read(&call, &request).await
         {
-            return Ok(reply(answer));
+            return Ok(reply(response));
         }
         if !request.serializable && self.namespace.is_empty() && !self.order.is_enabled {
             return self.forward_message(&call, &message).await;
@@ -56,18 +56,18 @@ impl Proxy {
         // A cached response is for clients without a user. A member checks the permissions of all others.
         let may_be_cached = request.serializable && !self.order.is_enabled && !has_credentials(&call.headers);
         if !may_be_cached {
-            let answer = self.read(&call, &message).await?;
-            return Ok(reply(self.leave::<RangeResponse>(answer)?));
+            let response = self.read(&call, &message).await?;
+            return Ok(reply(self.leave::<RangeResponse>(response)?));
         }
-        if let Some(answer) = self.cache.get(&message) {
-            return Ok(reply(answer));
+        if let Some(response) = self.cache.get(&message) {
+            return Ok(reply(response));
         }
-        let answer = self.read(&call, &message).await?;
-        let revision = revision(&answer);
-        let answer = self.leave::<RangeResponse>(answer)?;
+        let response = self.read(&call, &message).await?;
+        let revision = revision(&response);
+        let response = self.leave::<RangeResponse>(response)?;
         let span = Span { key: request.key, end: request.range_end };
-        self.cache.insert(message, span, revision, answer.clone());
-        Ok(reply(answer))
+        self.cache.insert(message, span, revision, response.clone());
+        Ok(reply(response))
     }
 
     /// Makes a call that may change keys, and removes them from the cache.
@@ -87,17 +87,17 @@ impl Proxy {
         let spans = written(&request);
         if spans.is_empty() {
             // A transaction that only reads.
-            let answer = self.read(&call, &message).await?;
-            return Ok(reply(self.leave::<A>(answer)?));
+            let response = self.read(&call, &message).await?;
+            return Ok(reply(self.leave::<A>(response)?));
         }
-        let answer = match asked.zip(request.into_operation()) {
+        let response = match asked.zip(request.into_operation()) {
             Some(((leasing, asked), operation)) => leasing.write(&call, &message, &operation, &asked).await,
             None => self.cluster.unary(&call.path, &call.headers, &message).await,
         };
-        let revision = answer.as_ref().map_or(0, revision);
+        let revision = response.as_ref().map_or(0, revision);
         self.cache.invalidate(&spans, revision);
         self.order.newest.fetch_max(revision, Ordering::Relaxed);
-        Ok(reply(self.leave::<A>(answer?)?))
+        Ok(reply(self.leave::<A>(response?)?))
     }
 
     /// Makes another call with keys. It can have several responses.
@@ -108,17 +108,17 @@ impl Proxy {
     {
         let mut request: Q = decode(call.requests.expect().await?)?;
         request.enter(&self.namespace)?;
-        let answers = self.cluster.open(&call.path, &call.headers, one(&encode(&request))).await?;
+        let responses = self.cluster.open(&call.path, &call.headers, one(&encode(&request))).await?;
         let proxy = self.clone();
-        Ok(reply_stream(answers.into_stream().map(move |answer| proxy.leave::<A>(answer?))))
+        Ok(reply_stream(responses.into_stream().map(move |response| proxy.leave::<A>(response?))))
     }
 
     /// Waits for the newest revision, so that no response is older than those before a restart of the proxy.
     pub(super) async fn read_newest(&self, headers: &HeaderMap) -> Result<(), Status> {
         let request = RangeRequest { key: "_".into(), keys_only: true, ..RangeRequest::default() };
         let path = http::uri::PathAndQuery::from_static(RANGE);
-        let answer = self.cluster.unary(&path, headers, &encode(&request)).await?;
-        self.order.newest.fetch_max(revision(&answer), Ordering::Relaxed);
+        let response = self.cluster.unary(&path, headers, &encode(&request)).await?;
+        self.order.newest.fetch_max(revision(&response), Ordering::Relaxed);
         Ok(())
     }
 
@@ -129,11 +129,11 @@ impl Proxy {
         }
         let newest = self.order.newest.load(Ordering::Relaxed);
         for _ in 0..ATTEMPTS * self.cluster.len() {
-            let answer = self.cluster.unary(&call.path, &call.headers, message).await?;
-            let revision = revision(&answer);
+            let response = self.cluster.unary(&call.path, &call.headers, message).await?;
+            let revision = revision(&response);
             if revision >= newest {
                 self.order.newest.fetch_max(revision, Ordering::Relaxed);
-                return Ok(answer);
+                return Ok(response);
             }
         }
         Err(Status::unknown(
@@ -142,13 +142,13 @@ impl Proxy {
     }
 
     /// Removes the namespace from the keys of an encoded response.
-    fn leave<A: Message + Default + Leave>(&self, answer: Bytes) -> Result<Bytes, Status> {
+    fn leave<A: Message + Default + Leave>(&self, response: Bytes) -> Result<Bytes, Status> {
         if self.namespace.is_empty() {
-            return Ok(answer);
+            return Ok(response);
         }
-        let mut answer: A = decode(answer)?;
-        answer.leave(&self.namespace);
-        Ok(encode(&answer))
+        let mut response: A = decode(response)?;
+        response.leave(&self.namespace);
+        Ok(encode(&response))
     }
 }
 
@@ -159,8 +159,8 @@ fn written(request: &impl Writes) -> Vec<Span> {
 }
 
 /// Returns the revision in the header of an encoded response.
-pub(super) fn revision(answer: &Bytes) -> i64 {
+pub(super) fn revision(response: &Bytes) -> i64 {
     // All responses have the header in the same field. This message has no others.
-    let header = LeaseRevokeResponse::decode(answer.clone()).ok().and_then(|answer| answer.header);
+    let header = LeaseRevokeResponse::decode(response.clone()).ok().and_then(|response| response.header);
     header.map_or(0, |header| header.revision)
 }

@@ -54,9 +54,9 @@ impl Renewals {
         }
         let entry = Entry { renewals: self.clone(), key: key.clone() };
         let renewal = async move {
-            let answer = renew.await;
+            let response = renew.await;
             drop(entry);
-            answer
+            response
         };
         let renewal = renewal.boxed().shared();
         if let Some(weak) = renewal.downgrade() {

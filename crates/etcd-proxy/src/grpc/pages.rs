@@ -19,7 +19,7 @@ use tracing::warn;
 
 use super::Body;
 use super::call::own_headers;
-use super::feeds::{Refusal, Target};
+use super::feeds::{SubscribeError, Target};
 use super::service::Proxy;
 
 const TEXT: &str = "text/plain; charset=utf-8";
@@ -92,9 +92,9 @@ impl Pages {
         let watched = self.proxy.feeds.subscribe(&target, 0, &headers);
         match timeout(WATCH_TIMEOUT, watched).await {
             // A refusal is an answer, too.
-            Ok(Ok(_) | Err(Refusal::Member(_))) => Ok(()),
-            Ok(Err(Refusal::Call(status))) if is_no_user(status.message()) => Ok(()),
-            Ok(Err(Refusal::Call(_))) | Err(_) => Err("WATCH TIMEOUT".to_owned()),
+            Ok(Ok(_) | Err(SubscribeError::Member(_))) => Ok(()),
+            Ok(Err(SubscribeError::Call(status))) if is_no_user(status.message()) => Ok(()),
+            Ok(Err(SubscribeError::Call(_))) | Err(_) => Err("WATCH TIMEOUT".to_owned()),
         }
     }
 }
@@ -138,14 +138,14 @@ fn respond(status: StatusCode, content_type: &'static str, page: impl Into<Bytes
 impl Service for Pages {
     type Body = Body;
 
-    fn answer(
+    fn handle(
         &self,
         request: Request<Incoming>,
         client: &Client,
     ) -> impl Future<Output = Response<Body>> + Send + use<> {
         let profiles = self.profiles.as_ref().filter(|_| request.uri().path().starts_with("/debug/pprof/"));
         if let Some(profiles) = profiles {
-            return Either::Left(profiles.answer(request, client).map(|response| response.map(Body::new)));
+            return Either::Left(profiles.handle(request, client).map(|response| response.map(Body::new)));
         }
         let pages = self.clone();
         Either::Right(async move { pages.page(&request).await })

@@ -112,7 +112,7 @@ impl Proxy {
         }))
     }
 
-    async fn answer(&self, call: Call) -> Result<Response<Body>, Status> {
+    async fn handle(&self, call: Call) -> Result<Response<Body>, Status> {
         match call.path.path() {
             "/etcdserverpb.KV/Range" => self.range(call).await,
             "/etcdserverpb.KV/Put" => self.write::<PutRequest, PutResponse>(call).await,
@@ -134,12 +134,12 @@ impl Proxy {
                 None => self.forward(call).await,
             },
             _ if self.namespace.is_empty() => self.forward(call).await,
-            _ => self.answer_in_namespace(call).await,
+            _ => self.handle_in_namespace(call).await,
         }
     }
 
     /// Answers the other calls with keys.
-    async fn answer_in_namespace(&self, call: Call) -> Result<Response<Body>, Status> {
+    async fn handle_in_namespace(&self, call: Call) -> Result<Response<Body>, Status> {
         match call.path.path() {
             "/etcdserverpb.KV/RangeStream" => self.convert::<RangeRequest, RangeStreamResponse>(call).await,
             "/etcdserverpb.Lease/LeaseTimeToLive" => {
@@ -193,7 +193,7 @@ pub(super) struct ClientPort {
 impl Service for ClientPort {
     type Body = Body;
 
-    fn answer(
+    fn handle(
         &self,
         request: Request<Incoming>,
         client: &Client,
@@ -201,7 +201,7 @@ impl Service for ClientPort {
         let content_type = request.headers().get(header::CONTENT_TYPE);
         let is_grpc = content_type.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"));
         if !is_grpc {
-            return Either::Left(self.pages.answer(request, client));
+            return Either::Left(self.pages.handle(request, client));
         }
         let proxy = self.proxy.clone();
         let memory = Memory::new(proxy.memory.clone(), client.remote.ip());
@@ -209,7 +209,7 @@ impl Service for ClientPort {
             let counted = OpenCall::new(request.uri().path(), &proxy.metrics, proxy.logs_calls);
             let call = Call::new(request, proxy.max_request, memory);
             // Boxed because the calls with keys have large futures.
-            let answered = Box::pin(proxy.answer(call)).await;
+            let answered = Box::pin(proxy.handle(call)).await;
             counted.with_response(answered.unwrap_or_else(Status::into_http))
         })
     }

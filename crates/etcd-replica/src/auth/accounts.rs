@@ -17,11 +17,11 @@ use crate::replica::ServerReplica;
 
 #[async_trait]
 impl Accounts for ServerReplica {
-    async fn permit(&self, caller: &Caller, access: Access) -> Result<(), Error> {
-        self.permit_access(caller, access).await
+    async fn authorize(&self, caller: &Caller, access: Access) -> Result<(), Error> {
+        self.authorize_access(caller, access).await
     }
 
-    async fn permit_watch(&self, caller: &Caller, create: &WatchCreateRequest) -> Result<(), Error> {
+    async fn authorize_watch(&self, caller: &Caller, create: &WatchCreateRequest) -> Result<(), Error> {
         self.check(caller, |users, who| users.may_read(who, &create.key, &create.range_end)).await.map(drop)
     }
 
@@ -53,7 +53,7 @@ impl Accounts for ServerReplica {
     }
 
     async fn change_accounts(&self, caller: &Caller, change: AccountChange) -> Result<(), Error> {
-        self.permit_change(caller).await?;
+        self.authorize_change(caller).await?;
         let request = self.entry(change).await?;
         self.propose(caller, Request::Auth(request)).await.map(drop)
     }
@@ -162,7 +162,7 @@ impl ServerReplica {
 
     /// Checks the permission for a change of users and roles. It is checked again when the entry is applied. But without
     /// this check, clients without permission could fill the log, and use up the time for hashing passwords.
-    async fn permit_change(&self, caller: &Caller) -> Result<(), Error> {
+    async fn authorize_change(&self, caller: &Caller) -> Result<(), Error> {
         if self.auth_enabled() {
             self.require_user(self.identify(caller).await?.as_ref())?;
             // The permission may have been granted a moment ago.

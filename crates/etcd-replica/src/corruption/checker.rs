@@ -6,11 +6,11 @@ use std::time::Duration;
 use etcd_api::{Error, Replica as _};
 use etcd_apply::ClusterState;
 use etcd_membership::MemberId;
-use etcd_transport::{HashKvAnswer, HashKvError, PeerClient};
+use etcd_transport::{HashKvError, HashKvReply, PeerClient};
 use tracing::{debug, error, info, warn};
 
 use crate::corruption;
-use crate::corruption::{Answer, OwnHash, Verdict};
+use crate::corruption::{OwnHash, PeerHash, Verdict};
 use crate::replica::ServerReplica;
 
 /// The parts of a member that the checks use.
@@ -77,7 +77,7 @@ impl Checker {
         let peers = self.ask(before.hash.hash_revision).await;
         self.replica.linearize().await?;
         let after = self.own().await?;
-        let checked = peers.iter().filter(|(_, answer)| answer.is_some()).count();
+        let checked = peers.iter().filter(|(_, response)| response.is_some()).count();
         match corruption::periodic(self.local, before, after, &peers) {
             None => info!(checked, "finished peer corruption check"),
             Some(peer_id) => {
@@ -129,7 +129,7 @@ impl Checker {
     }
 
     /// Requests the hashes of all other members at the same time.
-    async fn ask(&self, revision: i64) -> Vec<Answer> {
+    async fn ask(&self, revision: i64) -> Vec<PeerHash> {
         let mut questions = tokio::task::JoinSet::new();
         for member in self.cluster.members() {
             if member.id != self.local {
@@ -146,10 +146,10 @@ async fn fetch(
     member: &etcd_membership::Member,
     revision: i64,
     timeout: Duration,
-) -> Option<HashKvAnswer> {
+) -> Option<HashKvReply> {
     for url in &member.peer_urls {
         match client.fetch_hash_kv(url, revision, timeout).await {
-            Ok(answer) => return Some(answer),
+            Ok(response) => return Some(response),
             Err(error @ (HashKvError::Compacted | HashKvError::FutureRevision)) => {
                 debug!(peer_id = %member.id, revision, %error, "cannot compare hashes");
                 return None;

@@ -198,7 +198,7 @@ impl EngineMetrics {
             (
                 "etcd_disk_backend_durable_index",
                 "The raft index up to which the database is durable",
-                self.storage.durable_mark(),
+                self.storage.durable_index(),
             ),
             (
                 "etcd_debugging_mvcc_db_compaction_last",

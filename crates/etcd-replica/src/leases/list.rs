@@ -1,6 +1,6 @@
 //! Lists leases and their keys. There may be millions, so they are read in parts or on a thread for blocking work.
 
-use etcd_api::{Answer, Caller, CancelCheck, Deferred, Error};
+use etcd_api::{Caller, CancelCheck, Deferred, Error, Reply};
 use etcd_auth::Identity;
 use etcd_lease::LeaseId;
 use etcd_mvcc::{Budget, RangeError};
@@ -8,7 +8,7 @@ use etcd_proto::etcdserverpb::LeaseTimeToLiveResponse;
 
 use crate::auth::auth_error;
 use crate::replica::ServerReplica;
-use crate::replica::answers::wait_for_capacity;
+use crate::replica::responses::wait_for_capacity;
 
 /// The number of keys that are copied at once. The apply thread waits meanwhile.
 const PART: usize = 1000;
@@ -26,10 +26,10 @@ impl ServerReplica {
         &self,
         caller: &Caller,
         found: LeaseTimeToLiveResponse,
-    ) -> Result<Answer<LeaseTimeToLiveResponse>, Error> {
+    ) -> Result<Reply<LeaseTimeToLiveResponse>, Error> {
         // This member may be behind the leader.
         self.barrier(false).await?;
-        let who = self.permit_keys(caller, found.id).await?;
+        let who = self.authorize_keys(caller, found.id).await?;
         self.read(who, move |replica, budget| {
             let id = found.id;
             Ok(match replica.lease_keys(LeaseId::new(id), budget)? {
@@ -68,7 +68,7 @@ impl ServerReplica {
     ///
     /// # Source
     /// etcd `server/etcdserver/v3_server.go` checkLeaseLeases.
-    pub(crate) async fn list_leases(&self, caller: &Caller) -> Result<Answer<Vec<i64>>, Error> {
+    pub(crate) async fn list_leases(&self, caller: &Caller) -> Result<Reply<Vec<i64>>, Error> {
         wait_for_capacity().await?;
         let who = self.check(caller, |_, _| Ok(())).await?;
         self.require_user(who.as_ref())?;
@@ -77,7 +77,7 @@ impl ServerReplica {
             return Ok(self.lease_ids(who.as_ref(), &|| true)?.into());
         }
         let replica = self.clone();
-        Ok(Answer::Deferred(Deferred::new(move |is_wanted| replica.lease_ids(who.as_ref(), is_wanted))))
+        Ok(Reply::Deferred(Deferred::new(move |is_wanted| replica.lease_ids(who.as_ref(), is_wanted))))
     }
 
     fn lease_ids(&self, who: Option<&Identity>, is_wanted: &CancelCheck<'_>) -> Result<Vec<i64>, Error> {

@@ -5,15 +5,15 @@ use etcd_failpoints::{Failpoint, reach_async};
 use etcd_lease::LeaseId;
 use etcd_mvcc::Budget;
 use etcd_proto::etcdserverpb::LeaseTimeToLiveResponse;
-use etcd_transport::{LeaseNode, LeaseRefusal, LeaseRequestError};
+use etcd_transport::{LeaderLeaseError, LeaseNode, LeaseRequestError};
 use tokio::time::timeout;
 use tracing::debug;
 
-use crate::leases::Refusal;
+use crate::leases::RenewError;
 use crate::replica::ServerReplica;
 
 impl ServerReplica {
-    pub(crate) async fn renew_there(&self, urls: &[String], id: i64) -> Result<i64, Refusal> {
+    pub(crate) async fn renew_there(&self, urls: &[String], id: i64) -> Result<i64, RenewError> {
         let (leases, patience) = (self.leases(), self.0.options.request_timeout);
         for url in urls {
             // Without the gate, each renewal waits for a quorum, so the leader cannot renew a batch.
@@ -26,28 +26,28 @@ impl ServerReplica {
                 Err(error) => check_final(url, &error)?,
             }
         }
-        Err(Refusal::NotPrimary)
+        Err(RenewError::NotPrimary)
     }
 
     pub(crate) async fn time_to_live_there(
         &self,
         urls: &[String],
         id: i64,
-    ) -> Result<LeaseTimeToLiveResponse, Refusal> {
+    ) -> Result<LeaseTimeToLiveResponse, RenewError> {
         for url in urls {
             match self.leases().client.time_to_live(url, id, self.0.options.request_timeout).await {
                 Ok(found) => return Ok(found),
                 Err(error) => check_final(url, &error)?,
             }
         }
-        Err(Refusal::NotPrimary)
+        Err(RenewError::NotPrimary)
     }
 }
 
 /// Returns an error if the answer of the leader is final. Otherwise, the request can be repeated.
-fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), Refusal> {
+fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), RenewError> {
     match error {
-        LeaseRequestError::Refused(LeaseRefusal::NotFound) => Err(Refusal::NotFound),
+        LeaseRequestError::Refused(LeaderLeaseError::NotFound) => Err(RenewError::NotFound),
         _ => {
             debug!(url, %error, "the leader did not answer a lease request");
             Ok(())
@@ -58,13 +58,13 @@ fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), Refusal> {
 /// Answers other members if this member is the leader.
 #[async_trait]
 impl LeaseNode for ServerReplica {
-    async fn renew(&self, id: i64) -> Result<i64, LeaseRefusal> {
+    async fn renew(&self, id: i64) -> Result<i64, LeaderLeaseError> {
         if let Some(ttl) = self.try_renew(id).await {
             return Ok(ttl);
         }
         // Boxed, because it is rare and large.
         let renewed = Box::pin(timeout(self.0.options.request_timeout, self.renew_here(id))).await;
-        renewed.unwrap_or(Err(Refusal::Behind)).map_err(LeaseRefusal::from)
+        renewed.unwrap_or(Err(RenewError::Behind)).map_err(LeaderLeaseError::from)
     }
 
     async fn try_renew(&self, id: i64) -> Option<i64> {
@@ -72,22 +72,23 @@ impl LeaseNode for ServerReplica {
         self.renew_at_once(id).await
     }
 
-    async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaseRefusal> {
+    async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaderLeaseError> {
         let mut found = self.time_to_live_here(id, Failpoint::BeforeLookupWhenForwardLeaseTimeToLive).await?;
         if keys {
             let keys = self.lease_keys(LeaseId::new(id), &mut Budget::unlimited());
-            found.keys = keys.map_err(|_unlimited| LeaseRefusal::Behind)?.ok_or(LeaseRefusal::NotFound)?;
+            found.keys =
+                keys.map_err(|_unlimited| LeaderLeaseError::Behind)?.ok_or(LeaderLeaseError::NotFound)?;
         }
         Ok(found)
     }
 }
 
-impl From<Refusal> for LeaseRefusal {
-    fn from(refusal: Refusal) -> Self {
-        match refusal {
-            Refusal::NotFound => Self::NotFound,
-            Refusal::NotPrimary => Self::NotPrimary,
-            Refusal::Behind | Refusal::Other(_) => Self::Behind,
+impl From<RenewError> for LeaderLeaseError {
+    fn from(error: RenewError) -> Self {
+        match error {
+            RenewError::NotFound => Self::NotFound,
+            RenewError::NotPrimary => Self::NotPrimary,
+            RenewError::Behind | RenewError::Other(_) => Self::Behind,
         }
     }
 }

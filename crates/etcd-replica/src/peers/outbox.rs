@@ -49,7 +49,7 @@ struct Database {
 impl SnapshotSource for Database {
     fn prepare(&mut self, format: SnapshotFormat) -> io::Result<()> {
         if format == SnapshotFormat::Etcd {
-            let content = etcd_snapshot::for_go(self.snapshot.clone(), self.snapshot.mark());
+            let content = etcd_snapshot::for_go(self.snapshot.clone(), self.snapshot.consistent_index());
             let planned = BoltFile::plan(content).map_err(io::Error::other)?;
             self.planned = Some(planned);
         }

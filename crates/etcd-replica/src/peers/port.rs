@@ -7,7 +7,7 @@ use axum::routing::{get, post};
 use axum::{Json, Router};
 use etcd_api::{Access, Accounts as _, Credentials, Error, KeyspaceHash, MembersError, Replica as _};
 use etcd_membership::{ChangeError, Member, MemberId};
-use etcd_transport::{HASH_KV_PATH, HashKvAnswer, HashKvHeader, PROMOTE_PATH, PeerHashKvRequest};
+use etcd_transport::{HASH_KV_PATH, HashKvHeader, HashKvReply, PROMOTE_PATH, PeerHashKvRequest};
 use http::{Extensions, HeaderMap, StatusCode};
 use tracing::warn;
 
@@ -44,7 +44,7 @@ async fn hash_kv(State(replica): State<ServerReplica>, body: Bytes) -> Response 
                 raft_term: member_view.term,
             };
             let KeyspaceHash { hash, compact_revision, hash_revision, .. } = found;
-            Json(HashKvAnswer { header, hash, compact_revision, hash_revision }).into_response()
+            Json(HashKvReply { header, hash, compact_revision, hash_revision }).into_response()
         }
         // The other member parses the reason from this text.
         Err(error) => (StatusCode::BAD_REQUEST, format!("{error}\n")).into_response(),
@@ -91,7 +91,7 @@ async fn promote_as_client(
     headers: &HeaderMap,
 ) -> Result<Vec<Member>, MembersError> {
     let caller = Credentials::of(headers, &Extensions::new()).into();
-    replica.permit(&caller, Access::Admin).await?;
+    replica.authorize(&caller, Access::Admin).await?;
     replica.promote(id).await
 }
 

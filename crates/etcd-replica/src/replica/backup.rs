@@ -16,7 +16,7 @@ pub(crate) struct Backup {
 
 impl Backup {
     pub(crate) fn plan(snapshot: Snapshot, storage_version: Option<String>) -> Result<Self, CopyError> {
-        let planned = BoltFile::plan(etcd_snapshot::backup(snapshot.clone(), snapshot.mark())?)?;
+        let planned = BoltFile::plan(etcd_snapshot::backup(snapshot.clone(), snapshot.consistent_index())?)?;
         Ok(Self { snapshot, planned, storage_version })
     }
 }

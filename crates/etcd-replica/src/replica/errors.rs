@@ -6,7 +6,7 @@ use etcd_consensus::SubmitError;
 use etcd_mvcc::{CompactError, RangeError, WriteError};
 
 use crate::auth::auth_error;
-use crate::replica::answers::OVER_LIMIT;
+use crate::replica::responses::OVER_LIMIT;
 
 pub(crate) fn unexpected(response: &Response) -> Error {
     Error::Unknown(format!("etcdserver: unexpected outcome {response:?}").into())

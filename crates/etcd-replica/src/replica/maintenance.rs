@@ -16,10 +16,10 @@ use etcd_storage::{Bucket, DefragmentError, Defragmented, Size, Storage};
 use etcd_telemetry::with_causes;
 use tracing::{info, warn};
 
+use crate::quota::limit::Quota;
 use crate::replica::backup::Backup;
 use crate::replica::errors::unexpected;
 use crate::replica::{ServerReplica, storage_version};
-use crate::space::quota::Quota;
 
 /// The interval at which a defragmentation checks whether the previous one has ended.
 const DEFRAGMENT_POLL: Duration = Duration::from_millis(50);

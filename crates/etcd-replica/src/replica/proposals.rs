@@ -11,10 +11,10 @@ use etcd_proto::etcdserverpb::RangeRequest;
 use tokio::time::timeout;
 
 use crate::auth::auth_error;
+use crate::quota::rewrites::rewritten_keys;
 use crate::replica::ServerReplica;
 use crate::replica::errors::{apply_error, submit_error};
 use crate::replica::waiters::{Applied, Waiting};
-use crate::space::rewrites::rewritten_keys;
 use crate::spans;
 
 impl ServerReplica {
@@ -26,7 +26,7 @@ impl ServerReplica {
             // Boxed, because it is rarely needed.
             who = Box::pin(self.identify(caller)).await?;
             if who.is_none() {
-                state.permit_anonymous(&request).map_err(auth_error)?;
+                state.authorize_anonymous(&request).map_err(auth_error)?;
             }
         }
         if let Some(refused) = self.0.alarms.early_refusal(&request) {

@@ -55,7 +55,7 @@ impl ServerV2 {
 
 #[async_trait]
 impl V2 for ServerV2 {
-    fn refusal(&self) -> Option<&'static str> {
+    fn rejection(&self) -> Option<&'static str> {
         self.replica.authenticator().state.is_enabled().then_some(
             "the v2 API knows no users and is not served while authentication is enabled; use the v3 API",
         )

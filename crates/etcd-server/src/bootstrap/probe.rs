@@ -26,10 +26,10 @@ pub(crate) async fn check_initial_cluster(settings: &BootstrapSettings) -> Vec<S
     match options(settings).await {
         Ok(mut options) => {
             options.resolve_limit = LOOKUP_TIMEOUT;
-            let mistakes = etcd_bootstrap::check(&options, &SystemResolver).await;
-            mistakes.into_iter().map(StartError::Bootstrap).collect()
+            let errors = etcd_bootstrap::check(&options, &SystemResolver).await;
+            errors.into_iter().map(StartError::Bootstrap).collect()
         }
-        Err(mistake) => vec![mistake],
+        Err(error) => vec![error],
     }
 }
 

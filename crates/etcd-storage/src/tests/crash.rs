@@ -37,26 +37,26 @@ impl Faults for ImageRecorder {
 }
 
 /// Batch `n` sets a row in three buckets to `n` and appends a row, so the content shows the mark.
-fn write(storage: &Storage, mark: u64) {
-    let mut batch = Batch::new(mark);
+fn write(storage: &Storage, consistent_index: u64) {
+    let mut batch = Batch::new(consistent_index);
     for bucket in [Bucket::META, Bucket::LEASE, Bucket::AUTH] {
-        batch.put(bucket, "mark", mark.to_string());
+        batch.put(bucket, "mark", consistent_index.to_string());
     }
-    batch.put(Bucket::KEY, mark.to_be_bytes().to_vec(), vec![7; 3000]);
-    if mark > 10 {
-        batch.delete(Bucket::KEY, (mark - 10).to_be_bytes().to_vec());
+    batch.put(Bucket::KEY, consistent_index.to_be_bytes().to_vec(), vec![7; 3000]);
+    if consistent_index > 10 {
+        batch.delete(Bucket::KEY, (consistent_index - 10).to_be_bytes().to_vec());
     }
     storage.write(batch).unwrap();
 }
 
-fn expected(mark: u64) -> BTreeMap<(Bucket, Vec<u8>), Vec<u8>> {
+fn expected(consistent_index: u64) -> BTreeMap<(Bucket, Vec<u8>), Vec<u8>> {
     let mut content = BTreeMap::new();
-    if mark > 0 {
+    if consistent_index > 0 {
         for bucket in [Bucket::META, Bucket::LEASE, Bucket::AUTH] {
-            content.insert((bucket, b"mark".to_vec()), mark.to_string().into_bytes());
+            content.insert((bucket, b"mark".to_vec()), consistent_index.to_string().into_bytes());
         }
     }
-    for row in mark.saturating_sub(9).max(1)..=mark {
+    for row in consistent_index.saturating_sub(9).max(1)..=consistent_index {
         content.insert((Bucket::KEY, row.to_be_bytes().to_vec()), vec![7; 3000]);
     }
     content
@@ -66,9 +66,9 @@ fn check_image(dir: &Path, image: &[u8], marks: &[u64]) {
     let path = dir.join("image");
     fs::write(&path, image).unwrap();
     let storage = open_manual(&path);
-    let mark = storage.durable_mark();
-    assert!(marks.contains(&mark), "mark {mark} is not in {marks:?}");
-    assert!(content(&storage) == expected(mark), "mark {mark}: wrong content");
+    let consistent_index = storage.durable_index();
+    assert!(marks.contains(&consistent_index), "index {consistent_index} is not in {marks:?}");
+    assert!(content(&storage) == expected(consistent_index), "index {consistent_index}: wrong content");
     drop(storage);
     fs::remove_file(&path).unwrap();
 }
@@ -104,8 +104,8 @@ fn a_power_failure_leaves_the_state_of_one_mark() {
     let mut before = fs::read(&path).unwrap();
     for round in 0..25u64 {
         let newest = durable + 1 + round % 4;
-        for mark in durable + 1..=newest {
-            write(&storage, mark);
+        for consistent_index in durable + 1..=newest {
+            write(&storage, consistent_index);
         }
         assert_eq!(storage.commit().unwrap(), newest);
         for (number, image) in recorder.images.lock().unwrap().drain(..).enumerate() {

@@ -8,12 +8,12 @@ use super::{content, manual, open_manual};
 use crate::{Batch, Bucket, DefragmentError, Faults, Storage, receive};
 
 /// Appends a row of 4 KB, changes one of 50 other rows, and removes an old row.
-fn write(storage: &Storage, mark: u64) {
-    let mut batch = Batch::new(mark);
-    batch.put(Bucket::KEY, mark.to_be_bytes().to_vec(), vec![7; 4000]);
-    batch.put(Bucket::LEASE, (mark % 50).to_be_bytes().to_vec(), mark.to_string());
-    if mark > 400 {
-        batch.delete(Bucket::KEY, (mark - 400).to_be_bytes().to_vec());
+fn write(storage: &Storage, consistent_index: u64) {
+    let mut batch = Batch::new(consistent_index);
+    batch.put(Bucket::KEY, consistent_index.to_be_bytes().to_vec(), vec![7; 4000]);
+    batch.put(Bucket::LEASE, (consistent_index % 50).to_be_bytes().to_vec(), consistent_index.to_string());
+    if consistent_index > 400 {
+        batch.delete(Bucket::KEY, (consistent_index - 400).to_be_bytes().to_vec());
     }
     storage.write(batch).unwrap();
 }
@@ -22,15 +22,15 @@ fn write(storage: &Storage, mark: u64) {
 fn the_file_shrinks_and_keeps_its_rows() {
     let dir = tempfile::tempdir().unwrap();
     let storage = open_manual(&dir.path().join("db"));
-    for mark in 1..=4000 {
-        write(&storage, mark);
-        if mark % 100 == 0 {
+    for consistent_index in 1..=4000 {
+        write(&storage, consistent_index);
+        if consistent_index % 100 == 0 {
             storage.commit().unwrap();
         }
     }
     let mut batch = Batch::new(4001);
-    for mark in 3600..3990u64 {
-        batch.delete(Bucket::KEY, mark.to_be_bytes().to_vec());
+    for consistent_index in 3600..3990u64 {
+        batch.delete(Bucket::KEY, consistent_index.to_be_bytes().to_vec());
     }
     storage.write(batch).unwrap();
     let before = content(&storage);
@@ -49,7 +49,7 @@ fn the_file_shrinks_and_keeps_its_rows() {
     storage.close().unwrap();
     drop((storage, snapshot));
     let storage = open_manual(&dir.path().join("db"));
-    assert_eq!(storage.durable_mark(), 4002);
+    assert_eq!(storage.durable_index(), 4002);
     assert!(content(&storage) == expected);
     assert_eq!(storage.defragment_times().count(), 0);
 }
@@ -60,8 +60,8 @@ fn changes_during_a_defragmentation_are_kept() {
     let mut options = manual(&dir.path().join("db"));
     options.batch_limit = 50;
     let storage = Storage::open(options).unwrap();
-    let mark = AtomicU64::new(0);
-    let next = || write(&storage, mark.fetch_add(1, Ordering::SeqCst) + 1);
+    let consistent_index = AtomicU64::new(0);
+    let next = || write(&storage, consistent_index.fetch_add(1, Ordering::SeqCst) + 1);
     (0..3000).for_each(|_| next());
     let stop = AtomicBool::new(false);
     std::thread::scope(|scope| {
@@ -75,16 +75,22 @@ fn changes_during_a_defragmentation_are_kept() {
         }
         stop.store(true, Ordering::SeqCst);
     });
-    let mark = mark.into_inner();
+    let consistent_index = consistent_index.into_inner();
     let expected = content(&storage);
     let keys: Vec<u64> = expected
         .keys()
         .filter(|(bucket, _)| *bucket == Bucket::KEY)
         .map(|(_, key)| u64::from_be_bytes(key.as_slice().try_into().unwrap()))
         .collect();
-    assert_eq!(keys, (mark - 399..=mark).collect::<Vec<_>>(), "exactly the last 400 rows exist");
+    assert_eq!(
+        keys,
+        (consistent_index - 399..=consistent_index).collect::<Vec<_>>(),
+        "exactly the last 400 rows exist"
+    );
     for lease in 0..50u64 {
-        let newest = (mark - 49..=mark).find(|mark| mark % 50 == lease).unwrap();
+        let newest = (consistent_index - 49..=consistent_index)
+            .find(|consistent_index| consistent_index % 50 == lease)
+            .unwrap();
         let stored = expected.get(&(Bucket::LEASE, lease.to_be_bytes().to_vec()));
         assert_eq!(stored, Some(&newest.to_string().into_bytes()));
     }
@@ -98,7 +104,7 @@ fn changes_during_a_defragmentation_are_kept() {
     storage.close().unwrap();
     drop(storage);
     let storage = open_manual(&dir.path().join("db"));
-    assert_eq!(storage.durable_mark(), mark);
+    assert_eq!(storage.durable_index(), consistent_index);
     assert!(content(&storage) == expected);
 }
 
@@ -135,7 +141,7 @@ fn a_full_disk_stops_only_the_defragmentation() {
     let mut options = manual(&path);
     options.faults = Some(Arc::clone(&faults) as Arc<dyn Faults>);
     let storage = Storage::open(options).unwrap();
-    (1..=300).for_each(|mark| write(&storage, mark));
+    (1..=300).for_each(|consistent_index| write(&storage, consistent_index));
     storage.commit().unwrap();
     let expected = content(&storage);
     let mut failures = 0;
@@ -182,13 +188,13 @@ fn a_received_database_stops_the_defragmentation() {
     let mut options = manual(&dir.path().join("db"));
     options.faults = Some(Arc::clone(&faults) as Arc<dyn Faults>);
     let storage = Storage::open(options).unwrap();
-    (1..=300).for_each(|mark| write(&storage, mark));
+    (1..=300).for_each(|consistent_index| write(&storage, consistent_index));
     storage.commit().unwrap();
     assert!(target.set(storage.clone()).is_ok());
     faults.at.store(10, Ordering::SeqCst);
     let outcome = storage.defragment();
     assert!(matches!(outcome, Err(DefragmentError::Replaced)), "{outcome:?}");
-    assert_eq!(storage.durable_mark(), 9999);
+    assert_eq!(storage.durable_index(), 9999);
     assert!(content(&storage) == content(&other));
 }
 

@@ -67,12 +67,16 @@ fn open_broken(path: &Path, faults: &Arc<Broken>) -> Storage {
     Storage::open(options).unwrap()
 }
 
-fn write(storage: &Storage, mark: u64, rows: u32) -> Result<(), WriteError> {
-    let mut batch = Batch::new(mark);
+fn write(storage: &Storage, consistent_index: u64, rows: u32) -> Result<(), WriteError> {
+    let mut batch = Batch::new(consistent_index);
     for row in 0..rows {
-        batch.put(Bucket::KEY, [mark.to_be_bytes().as_slice(), &row.to_be_bytes()].concat(), vec![7; 4000]);
+        batch.put(
+            Bucket::KEY,
+            [consistent_index.to_be_bytes().as_slice(), &row.to_be_bytes()].concat(),
+            vec![7; 4000],
+        );
     }
-    batch.put(Bucket::META, "mark", mark.to_string());
+    batch.put(Bucket::META, "mark", consistent_index.to_string());
     storage.write(batch)
 }
 
@@ -93,33 +97,36 @@ fn a_failed_commit_stops_the_storage_and_keeps_earlier_commits() {
             write(&storage, 2, 2000).unwrap();
             let mut error = storage.commit().err();
             // A few operations may be enough for one commit, but not for many.
-            let mut mark = 2;
+            let mut consistent_index = 2;
             while error.is_none() {
-                mark += 1;
-                assert!(mark < 50, "{kind:?} never failed");
-                write(&storage, mark, 2000).unwrap();
+                consistent_index += 1;
+                assert!(consistent_index < 50, "{kind:?} never failed");
+                write(&storage, consistent_index, 2000).unwrap();
                 error = storage.commit().err();
             }
-            let durable = storage.durable_mark();
-            assert!(durable < mark);
+            let durable = storage.durable_index();
+            assert!(durable < consistent_index);
             let reason = storage.failed().unwrap();
             assert!(reason.contains(text), "{kind:?}: {reason}");
             assert!(matches!(error, Some(WriteError::Failed { .. })), "{error:?}");
-            assert!(matches!(write(&storage, mark + 1, 1), Err(WriteError::Failed { .. })));
+            assert!(matches!(write(&storage, consistent_index + 1, 1), Err(WriteError::Failed { .. })));
             assert!(matches!(storage.commit(), Err(WriteError::Failed { .. })));
             assert!(storage.snapshot().is_err());
             let replaced = storage.replace_with(&path);
             assert!(matches!(replaced, Err(ReplaceError::Refused(_))), "{replaced:?}");
             let seen = storage.get(Bucket::META, b"mark").unwrap().unwrap();
-            assert_eq!(seen, mark.to_string(), "visible changes must stay visible");
+            assert_eq!(seen, consistent_index.to_string(), "visible changes must stay visible");
             assert!(storage.close().is_err());
             drop(storage);
 
             let storage = open_manual(&path);
             // After a failed sync, the commit may or may not have survived. After other faults, the last
             // durable commit is there.
-            let found = storage.durable_mark();
-            assert!(found == durable || (kind == Kind::Sync && found == mark), "{kind:?} {found} {durable}");
+            let found = storage.durable_index();
+            assert!(
+                found == durable || (kind == Kind::Sync && found == consistent_index),
+                "{kind:?} {found} {durable}"
+            );
             assert_eq!(storage.get(Bucket::META, b"mark").unwrap().unwrap(), found.to_string());
         }
     }
@@ -186,8 +193,8 @@ fn a_writer_waits_if_the_disk_is_stuck() {
     let written = AtomicUsize::new(0);
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            for mark in 1..=200u64 {
-                write(&storage, mark, 0).unwrap();
+            for consistent_index in 1..=200u64 {
+                write(&storage, consistent_index, 0).unwrap();
                 written.fetch_add(1, Ordering::SeqCst);
             }
         });

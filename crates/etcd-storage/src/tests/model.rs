@@ -66,12 +66,12 @@ fn run(steps: Vec<Step>) {
     let path = dir.path().join("db");
     let mut storage = open_manual(&path);
     let (mut model, mut durable) = (Content::new(), Content::new());
-    let (mut mark, mut durable_mark) = (0, 0);
+    let (mut consistent_index, mut durable_index) = (0, 0);
     for (number, step) in steps.into_iter().enumerate() {
         match step {
             Step::Write(changes) => {
-                mark += 1;
-                let mut batch = Batch::new(mark);
+                consistent_index += 1;
+                let mut batch = Batch::new(consistent_index);
                 for (bucket, key, value) in changes {
                     let bucket = Bucket::ALL[usize::from(bucket)];
                     match value {
@@ -88,34 +88,34 @@ fn run(steps: Vec<Step>) {
                 storage.write(batch).unwrap();
             }
             Step::Commit => {
-                assert_eq!(storage.commit().unwrap(), mark);
-                (durable, durable_mark) = (model.clone(), mark);
+                assert_eq!(storage.commit().unwrap(), consistent_index);
+                (durable, durable_index) = (model.clone(), consistent_index);
             }
             Step::Reopen => {
                 storage.close().unwrap();
                 storage = open_manual(&path);
-                (durable, durable_mark) = (model.clone(), mark);
+                (durable, durable_index) = (model.clone(), consistent_index);
             }
             Step::Crash => {
                 drop(storage);
                 storage = open_manual(&path);
-                (model, mark) = (durable.clone(), durable_mark);
+                (model, consistent_index) = (durable.clone(), durable_index);
             }
             Step::Replace => {
                 let snapshot = storage.snapshot().unwrap();
                 let mut stream = Vec::new();
                 snapshot.write_to(&mut stream).unwrap();
-                (durable, durable_mark) = (model.clone(), mark);
-                let mut lost = Batch::new(mark);
+                (durable, durable_index) = (model.clone(), consistent_index);
+                let mut lost = Batch::new(consistent_index);
                 lost.put(Bucket::META, "lost", "with the old database");
                 storage.write(lost).unwrap();
                 let new: PathBuf = dir.path().join(format!("received-{number}"));
-                assert_eq!(receive(&new, &mut stream.as_slice()).unwrap().mark, mark);
+                assert_eq!(receive(&new, &mut stream.as_slice()).unwrap().consistent_index, consistent_index);
                 storage.replace_with(&new).unwrap();
                 assert!(!new.exists());
             }
         }
-        assert_eq!(storage.durable_mark(), durable_mark);
+        assert_eq!(storage.durable_index(), durable_index);
         check_reads(&storage, &model);
     }
     let bytes: usize = {
@@ -188,9 +188,9 @@ fn readers_see_whole_batches_while_commits_and_replacements_run() {
 #[test]
 fn commits_start_after_the_interval_and_at_the_limit() {
     let dir = tempfile::tempdir().unwrap();
-    let wait_for = |storage: &Storage, mark| {
+    let wait_for = |storage: &Storage, consistent_index| {
         let deadline = std::time::Instant::now() + Duration::from_secs(20);
-        while storage.durable_mark() < mark {
+        while storage.durable_index() < consistent_index {
             assert!(std::time::Instant::now() < deadline, "there was no commit");
             std::thread::yield_now();
         }

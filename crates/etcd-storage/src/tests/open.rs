@@ -82,7 +82,7 @@ fn a_closed_storage_refuses_all_calls() {
     assert!(storage.snapshot().is_err());
     drop(storage);
     let storage = open_manual(&dir.path().join("db"));
-    assert_eq!(storage.durable_mark(), 1);
+    assert_eq!(storage.durable_index(), 1);
     assert_eq!(storage.get(Bucket::META, b"a").unwrap().as_deref(), Some(b"1".as_slice()));
 }
 

@@ -30,9 +30,9 @@ fn a_received_database_equals_the_sent_one() {
         sample(&storage, rows);
         let stream = stream(&storage);
         let path = dir.path().join(format!("to-{rows}"));
-        assert_eq!(receive(&path, &mut stream.as_slice()).unwrap().mark, 42);
+        assert_eq!(receive(&path, &mut stream.as_slice()).unwrap().consistent_index, 42);
         let received = open_manual(&path);
-        assert_eq!(received.durable_mark(), 42);
+        assert_eq!(received.durable_index(), 42);
         assert!(content(&received) == content(&storage));
     }
 }
@@ -47,7 +47,7 @@ fn a_snapshot_does_not_change() {
     batch.put(Bucket::META, "a", "changed");
     storage.write(batch).unwrap();
     storage.commit().unwrap();
-    assert_eq!(snapshot.mark(), 42);
+    assert_eq!(snapshot.consistent_index(), 42);
     assert_eq!(snapshot.get(Bucket::META, b"a").unwrap().as_deref(), Some(b"".as_slice()));
 }
 

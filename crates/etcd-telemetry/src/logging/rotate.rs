@@ -68,9 +68,9 @@ impl Rotation {
     /// # Errors
     /// [`LogError::Rotation`] if the JSON is not valid.
     pub fn parse(json: &str) -> Result<Self, LogError> {
-        let mistake = |text: String| LogError::Rotation { text };
+        let problem = |text: String| LogError::Rotation { text };
         let written = JsonConfig::parse(json).map_err(|error| {
-            mistake(if error.is_syntax() || error.is_eof() {
+            problem(if error.is_syntax() || error.is_eof() {
                 format!("improperly formatted log rotation config: {error}")
             } else {
                 format!("invalid log rotation config: {error}")

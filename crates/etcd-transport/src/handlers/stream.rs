@@ -20,12 +20,12 @@ pub(super) async fn open(State(port): State<Arc<Port>>, request: Request) -> Res
     if let Err(refused) = Port::allow(request.method(), &Method::GET) {
         return *refused;
     }
-    let mut response = answer(&port, &request).unwrap_or_else(|refused| *refused);
+    let mut response = handle(&port, &request).unwrap_or_else(|refused| *refused);
     insert(response.headers_mut(), SERVER_VERSION, &port.inner.shared.identity.server_version);
     port.identified(response)
 }
 
-fn answer(port: &Port, request: &Request) -> Result<Response, Refused> {
+fn handle(port: &Port, request: &Request) -> Result<Response, Refused> {
     let headers = request.headers();
     port.check(headers)?;
     let (kind, from) = target(request.uri().path())?;

@@ -22,7 +22,7 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
 
 use super::batch::{self, Batches};
-use super::{ANSWER_LIMIT, BATCH, BYTES, INTERNAL, LeaseRefusal, PROTOBUF, RENEW};
+use super::{BATCH, BYTES, INTERNAL, LeaderLeaseError, PROTOBUF, RENEW, RESPONSE_LIMIT};
 use crate::Transport;
 use crate::exchange::{Exchange, ExchangeError, request};
 use crate::shared::Shared;
@@ -60,7 +60,7 @@ pub enum LeaseRequestError {
     Url(UrlError),
     /// The member cannot answer.
     #[error(transparent)]
-    Refused(LeaseRefusal),
+    Refused(LeaderLeaseError),
     /// There was no valid response.
     #[error("{0}")]
     Failed(String),
@@ -130,11 +130,11 @@ impl LeaseClient {
         patience: Duration,
     ) -> Result<i64, LeaseRequestError> {
         let question = LeaseKeepAliveRequest { id }.encode_to_vec();
-        let answer: LeaseKeepAliveResponse = self.ask(url, RENEW, question.into(), patience).await?;
-        if answer.id != id {
+        let response: LeaseKeepAliveResponse = self.ask(url, RENEW, question.into(), patience).await?;
+        if response.id != id {
             return Err(LeaseRequestError::Failed("lease: renew id mismatch".to_owned()));
         }
-        Ok(answer.ttl)
+        Ok(response.ttl)
     }
 
     /// Requests the remaining time of a lease from the member at `url`, without its keys.
@@ -149,9 +149,9 @@ impl LeaseClient {
     ) -> Result<LeaseTimeToLiveResponse, LeaseRequestError> {
         let lease_time_to_live_request = Some(LeaseTimeToLiveRequest { id, keys: false });
         let question = LeaseInternalRequest { lease_time_to_live_request };
-        let answer: LeaseInternalResponse =
+        let response: LeaseInternalResponse =
             self.ask(url, INTERNAL, question.encode_to_vec().into(), patience).await?;
-        answer
+        response
             .lease_time_to_live_response
             .filter(|found| found.id == id)
             .ok_or_else(|| LeaseRequestError::Failed("lease: TTL id mismatch".to_owned()))
@@ -181,8 +181,8 @@ impl LeaseClient {
         while let Some(connection) = self.0.take(url) {
             match self.once(connection, &target, path, question.clone()).await {
                 Err(AskError::Connection(_)) => {}
-                Err(AskError::Answer(error)) => return Err(error),
-                Ok(answer) => return Ok(answer),
+                Err(AskError::Reply(error)) => return Err(error),
+                Ok(response) => return Ok(response),
             }
         }
         // Boxed, because the state of a TLS handshake would otherwise be copied with each request.
@@ -191,8 +191,8 @@ impl LeaseClient {
             .map_err(|error| failed(&error))?;
         match self.once(connection, &target, path, question).await {
             Err(AskError::Connection(error)) => Err(failed(&error)),
-            Err(AskError::Answer(error)) => Err(error),
-            Ok(answer) => Ok(answer),
+            Err(AskError::Reply(error)) => Err(error),
+            Ok(response) => Ok(response),
         }
     }
 
@@ -207,20 +207,20 @@ impl LeaseClient {
         let content_type = if path == BATCH { BYTES } else { PROTOBUF };
         request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
         let (head, body) = connection.send(request).await.map_err(AskError::Connection)?.into_parts();
-        let body = connection.read(body, ANSWER_LIMIT).await.map_err(AskError::Connection)?;
+        let body = connection.read(body, RESPONSE_LIMIT).await.map_err(AskError::Connection)?;
         if connection.is_open() {
             self.0.keep(url.as_str(), connection);
         }
         match head.status {
             StatusCode::OK => Ok(body),
-            status => Err(AskError::Answer(error_from_response(status, &body))),
+            status => Err(AskError::Reply(error_from_response(status, &body))),
         }
     }
 }
 
 enum AskError {
     Connection(ExchangeError),
-    Answer(LeaseRequestError),
+    Reply(LeaseRequestError),
 }
 
 impl Inner {
@@ -250,16 +250,16 @@ impl Inner {
 fn error_from_response(status: StatusCode, said: &[u8]) -> LeaseRequestError {
     let said = String::from_utf8_lossy(said);
     let said = said.trim_end();
-    let refusal = match status {
-        StatusCode::NOT_FOUND if said == LeaseRefusal::NotFound.to_string() => LeaseRefusal::NotFound,
-        StatusCode::REQUEST_TIMEOUT => LeaseRefusal::Behind,
-        _ if said == LeaseRefusal::NotPrimary.to_string() => LeaseRefusal::NotPrimary,
+    let error = match status {
+        StatusCode::NOT_FOUND if said == LeaderLeaseError::NotFound.to_string() => LeaderLeaseError::NotFound,
+        StatusCode::REQUEST_TIMEOUT => LeaderLeaseError::Behind,
+        _ if said == LeaderLeaseError::NotPrimary.to_string() => LeaderLeaseError::NotPrimary,
         _ => {
             let said: String = said.chars().take(200).collect();
             return LeaseRequestError::Failed(format!("unexpected answer {status}: {said}"));
         }
     };
-    LeaseRequestError::Refused(refusal)
+    LeaseRequestError::Refused(error)
 }
 
 fn failed(error: &dyn std::error::Error) -> LeaseRequestError {

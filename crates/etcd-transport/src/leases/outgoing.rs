@@ -84,11 +84,11 @@ mod tests {
     #[tokio::test]
     async fn unread_responses_share_a_limit() {
         let limit = FairLimit::new(100, Duration::from_secs(60));
-        let answer = |size| body(limit.begin(None), size, || vec![b'x'; size]);
-        let first = answer(60).unwrap();
+        let response = |size| body(limit.begin(None), size, || vec![b'x'; size]);
+        let first = response(60).unwrap();
         let refused = body(limit.begin(None), 60, || unreachable!("it must not be encoded"));
         assert!(refused.is_err());
-        let small = answer(40).unwrap();
+        let small = response(40).unwrap();
         assert_eq!(first.collect().await.unwrap().to_bytes().len(), 60);
         assert_eq!(limit.used(), 40);
         drop(small);
@@ -98,10 +98,10 @@ mod tests {
     #[tokio::test]
     async fn a_stalled_response_ends_for_another_one() {
         let limit = FairLimit::new(PART * 2, Duration::ZERO);
-        let answer = || body(limit.begin(None), PART * 2, || vec![b'x'; PART * 2]).unwrap();
-        let mut stalled = answer();
+        let response = || body(limit.begin(None), PART * 2, || vec![b'x'; PART * 2]).unwrap();
+        let mut stalled = response();
         assert!(stalled.frame().await.unwrap().is_ok());
-        let other = answer();
+        let other = response();
         assert!(stalled.frame().await.unwrap().is_err());
         assert_eq!(other.collect().await.unwrap().to_bytes().len(), PART * 2);
     }

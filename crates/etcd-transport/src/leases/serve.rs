@@ -19,7 +19,7 @@ use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use tokio::time::timeout;
 
 use super::{
-    BATCH, BYTES, INTERNAL, LeaseNode, LeaseRefusal, PROTOBUF, QUESTION_LIMIT, RENEW, batch, outgoing,
+    BATCH, BYTES, INTERNAL, LeaderLeaseError, LeaseNode, PROTOBUF, QUESTION_LIMIT, RENEW, batch, outgoing,
 };
 use crate::handlers::{address, error};
 
@@ -31,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// # Source
 /// etcd `server/lease/leasehttp/http.go`.
 pub fn lease_routes(node: Arc<dyn LeaseNode>) -> Router {
-    let leases = Leases { node, answers: outgoing::limit() };
+    let leases = Leases { node, responses: outgoing::limit() };
     Router::new()
         .route(RENEW, any(renew))
         .route(BATCH, any(renew_batch))
@@ -43,7 +43,7 @@ pub fn lease_routes(node: Arc<dyn LeaseNode>) -> Router {
 struct Leases {
     node: Arc<dyn LeaseNode>,
     /// The limit for responses with the keys of a lease.
-    answers: FairLimit,
+    responses: FairLimit,
 }
 
 async fn renew(State(Leases { node, .. }): State<Leases>, request: Request) -> Response {
@@ -52,8 +52,8 @@ async fn renew(State(Leases { node, .. }): State<Leases>, request: Request) -> R
         Err(refused) => return *refused,
     };
     match node.renew(question.id).await {
-        Ok(ttl) => answer(&LeaseKeepAliveResponse { header: None, id: question.id, ttl }),
-        Err(refusal) => refuse(refusal, StatusCode::BAD_REQUEST),
+        Ok(ttl) => respond(&LeaseKeepAliveResponse { header: None, id: question.id, ttl }),
+        Err(error) => refuse(error, StatusCode::BAD_REQUEST),
     }
 }
 
@@ -69,8 +69,8 @@ async fn renew_batch(State(Leases { node, .. }): State<Leases>, request: Request
     ([(CONTENT_TYPE, BYTES)], batch::encode(ttls)).into_response()
 }
 
-async fn time_to_live(State(Leases { node, answers }): State<Leases>, request: Request) -> Response {
-    let share = answers.begin(address(&request));
+async fn time_to_live(State(Leases { node, responses }): State<Leases>, request: Request) -> Response {
+    let share = responses.begin(address(&request));
     let question = match read(request, |body| LeaseInternalRequest::decode(body).ok()).await {
         Ok(question) => question.lease_time_to_live_request.unwrap_or_default(),
         Err(refused) => return *refused,
@@ -85,7 +85,7 @@ async fn time_to_live(State(Leases { node, answers }): State<Leases>, request: R
                 Err(full) => error(StatusCode::SERVICE_UNAVAILABLE, &full.to_string()),
             }
         }
-        Err(refusal) => refuse(refusal, StatusCode::INTERNAL_SERVER_ERROR),
+        Err(rejection) => refuse(rejection, StatusCode::INTERNAL_SERVER_ERROR),
     }
 }
 
@@ -107,7 +107,7 @@ async fn read<M>(request: Request, decode: fn(Bytes) -> Option<M>) -> Result<M, 
     decode(body).ok_or_else(|| refused(StatusCode::BAD_REQUEST, "error unmarshalling request"))
 }
 
-fn answer(message: &impl Message) -> Response {
+fn respond(message: &impl Message) -> Response {
     with_type(Body::from(message.encode_to_vec()))
 }
 
@@ -119,11 +119,11 @@ fn with_type(body: Body) -> Response {
 
 /// Returns the error response. `not_primary` is the status for a member that is not the leader; it depends on
 /// the request.
-fn refuse(refusal: LeaseRefusal, not_primary: StatusCode) -> Response {
-    let status = match refusal {
-        LeaseRefusal::NotFound => StatusCode::NOT_FOUND,
-        LeaseRefusal::NotPrimary => not_primary,
-        LeaseRefusal::Behind => StatusCode::REQUEST_TIMEOUT,
+fn refuse(rejection: LeaderLeaseError, not_primary: StatusCode) -> Response {
+    let status = match rejection {
+        LeaderLeaseError::NotFound => StatusCode::NOT_FOUND,
+        LeaderLeaseError::NotPrimary => not_primary,
+        LeaderLeaseError::Behind => StatusCode::REQUEST_TIMEOUT,
     };
-    error(status, &refusal.to_string())
+    error(status, &rejection.to_string())
 }

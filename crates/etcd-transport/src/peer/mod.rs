@@ -5,7 +5,7 @@ mod pipeline;
 mod probe;
 mod reader;
 mod receiver;
-mod refusals;
+mod rejection_log;
 mod snapshot;
 mod status;
 mod stream_body;

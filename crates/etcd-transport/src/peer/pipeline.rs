@@ -94,7 +94,7 @@ impl Worker {
         request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/protobuf"));
         let response = exchange.send(request).await?;
         if response.status() != StatusCode::NO_CONTENT {
-            return Err(exchange.refusal(response).await);
+            return Err(exchange.rejection(response).await);
         }
         self.open = Some((url.clone(), exchange));
         Ok(())

@@ -20,7 +20,7 @@ use crate::exchange::{Exchange, ExchangeError, request};
 use crate::rate::LogLimiter;
 use crate::url::PeerUrl;
 
-const ANSWER_LIMIT: usize = 4096;
+const RESPONSE_LIMIT: usize = 4096;
 /// A larger clock difference is logged.
 const CLOCK_DRIFT: Duration = Duration::from_secs(1);
 
@@ -82,9 +82,9 @@ async fn probe(peer: &Peer, url: &PeerUrl, kept: &mut Kept) -> Result<(Duration,
     let response = exchange.send(request).await?;
     let rtt = start.elapsed();
     if response.status() != StatusCode::OK {
-        return Err(exchange.refusal(response).await);
+        return Err(exchange.rejection(response).await);
     }
-    let body = exchange.read(response.into_body(), ANSWER_LIMIT).await?;
+    let body = exchange.read(response.into_body(), RESPONSE_LIMIT).await?;
     *kept = Some((url.clone(), exchange));
     let health: Health =
         serde_json::from_slice(&body).map_err(|error| ExchangeError::Body(error.to_string()))?;

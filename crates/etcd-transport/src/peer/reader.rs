@@ -16,7 +16,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval, sleep, timeout};
 use tracing::{info, warn};
 
 use super::Peer;
-use super::refusals::{Next, Refusals, is_refused};
+use super::rejection_log::{Next, RejectionLog, is_refused};
 use crate::codec::{DecodeError, Decoder, StreamKind};
 use crate::exchange::{Exchange, ExchangeError, describe_error, request};
 use crate::identity::RAFT_TO;
@@ -45,7 +45,7 @@ enum ReadError {
 
 /// Keeps one stream from the peer open until the peer is stopped.
 pub(super) async fn run(peer: Arc<Peer>, kind: StreamKind) {
-    let mut refusals = Refusals::default();
+    let mut refusals = RejectionLog::default();
     loop {
         let url = peer.urls.pick();
         match open(&peer, kind, &url).await {
@@ -89,8 +89,8 @@ async fn open(peer: &Peer, kind: StreamKind, url: &PeerUrl) -> Result<Stream, Ex
     let patience = peer.options().read_timeout;
     let response = timeout(patience, exchange.send(request)).await.map_err(|_| ExchangeError::Timeout)??;
     if response.status() != StatusCode::OK {
-        let refusal = timeout(patience, exchange.refusal(response)).await;
-        return Err(refusal.unwrap_or(ExchangeError::Timeout));
+        let error = timeout(patience, exchange.rejection(response)).await;
+        return Err(error.unwrap_or(ExchangeError::Timeout));
     }
     check_version(response.headers())?;
     let decoder = Decoder::new(kind, peer.shared.identity.member, peer.id, peer.options().max_message_bytes);

@@ -14,7 +14,7 @@ use crate::url::PeerUrl;
 pub(crate) const OWN_FORMAT: &str = "1";
 
 /// The maximum size of the response to a probe.
-const ANSWER_LIMIT: usize = 4096;
+const RESPONSE_LIMIT: usize = 4096;
 
 /// Asks the peer for the database format that it accepts.
 ///
@@ -31,7 +31,7 @@ pub(super) async fn snapshot_format(
         let request = request(&peer.shared, Method::GET, url, "/raft/probing", ChannelBody::empty());
         let response = exchange.send(request).await?;
         let is_own = text(response.headers(), &SNAPSHOT_FORMAT) == Some(OWN_FORMAT);
-        exchange.read(response.into_body(), ANSWER_LIMIT).await?;
+        exchange.read(response.into_body(), RESPONSE_LIMIT).await?;
         Ok(if is_own { SnapshotFormat::Own } else { SnapshotFormat::Etcd })
     };
     let patience = options.request_timeout.min(options.snapshot_stall);

@@ -154,20 +154,20 @@ async fn post(
     if response.status() == StatusCode::NO_CONTENT {
         return Ok(());
     }
-    Err(exchange.refusal(response).await)
+    Err(exchange.rejection(response).await)
 }
 
 /// Returns when the snapshot has made no progress for too long.
 async fn stalled(peer: &Peer, progress: &Progress) {
     let options = peer.options();
-    let step = options.snapshot_stall.min(options.snapshot_answer).min(Duration::from_secs(1));
+    let step = options.snapshot_stall.min(options.snapshot_response).min(Duration::from_secs(1));
     let mut last = (0, false, Instant::now());
     loop {
         let (bytes, ended) = (progress.bytes(), progress.ended());
         if (bytes, ended) != (last.0, last.1) {
             last = (bytes, ended, Instant::now());
         }
-        let patience = if ended { options.snapshot_answer } else { options.snapshot_stall };
+        let patience = if ended { options.snapshot_response } else { options.snapshot_stall };
         if last.2.elapsed() >= patience {
             return;
         }

@@ -36,9 +36,9 @@ async fn invalid_requests_get_an_error_or_are_disconnected() {
         b"POST /raft HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nfffffffffffffffff\r\n",
         b"\r\n\r\n\r\n\r\n hello\r\n\r\n",
     ] {
-        let answer = Raw::open(member.address, garbage).await.rest().await;
-        let fine = answer.is_empty() || answer.starts_with("HTTP/1.1 4");
-        assert!(fine, "{garbage:?} was answered {answer}");
+        let response = Raw::open(member.address, garbage).await.rest().await;
+        let fine = response.is_empty() || response.starts_with("HTTP/1.1 4");
+        assert!(fine, "{garbage:?} was answered {response}");
     }
     still_serves(&member).await;
     member.stop().await;
@@ -52,8 +52,8 @@ async fn headers_and_bodies_are_limited() {
     let (status, ..) = ask(member.address, "GET /version", &[("X-Long", &long)], b"").await;
     assert_eq!(status, 431);
     let line = format!("GET /{long}");
-    let answer = Raw::open(member.address, &request(&line, &[], b"")).await.rest().await;
-    assert!(answer.is_empty() || answer.starts_with("HTTP/1.1 4"), "{answer}");
+    let response = Raw::open(member.address, &request(&line, &[], b"")).await.rest().await;
+    assert!(response.is_empty() || response.starts_with("HTTP/1.1 4"), "{response}");
 
     let (status, _, said) = ask(member.address, "POST /raft", &peer(), &[8; 10_001]).await;
     assert_eq!((status, said.as_str()), (400, "error reading raft message\n"));
@@ -77,8 +77,8 @@ async fn slow_clients_are_disconnected() {
     let promise = async |line: &'static str, status: u16| {
         let mut headers = peer();
         headers.push(("Content-Length", "1000"));
-        let answer = Raw::open(member.address, &request(line, &headers, b"")).await.rest().await;
-        assert!(answer.starts_with(&format!("HTTP/1.1 {status}")), "{line}: {answer}");
+        let response = Raw::open(member.address, &request(line, &headers, b"")).await.rest().await;
+        assert!(response.starts_with(&format!("HTTP/1.1 {status}")), "{line}: {response}");
     };
     tokio::join!(
         cut_off(b""),

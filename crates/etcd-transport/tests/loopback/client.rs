@@ -59,14 +59,14 @@ async fn a_response_of_another_cluster_is_an_error() {
 }
 
 /// Responds to one connection with these bytes.
-async fn answering(answer: Vec<u8>) -> String {
+async fn answering(response: Vec<u8>) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async move {
         let (mut stream, _) = listener.accept().await.unwrap();
         let mut request = [0; 4096];
         let _ = stream.read(&mut request).await;
-        let _ = stream.write_all(&answer).await;
+        let _ = stream.write_all(&response).await;
         // The connection stays open until the client closes it.
         let _ = stream.read(&mut request).await;
     });
@@ -77,7 +77,7 @@ async fn answering(answer: Vec<u8>) -> String {
 async fn invalid_responses_are_errors() {
     let head = "HTTP/1.1 200 OK\r\nX-Etcd-Cluster-ID: 1000\r\n";
     let body = |body: &str| format!("{head}Content-Length: {}\r\n\r\n{body}", body.len());
-    for (answer, want) in [
+    for (response, want) in [
         (body("[]"), ""),
         (body("null"), ""),
         (body("<html>"), "expected value"),
@@ -88,7 +88,7 @@ async fn invalid_responses_are_errors() {
         ("SSH-2.0-OpenSSH_9.2\r\n".to_owned(), "invalid HTTP"),
         (format!("HTTP/1.1 200 OK\r\nX: {}", "x".repeat(200_000)), "too large"),
     ] {
-        let url = answering(answer.into_bytes()).await;
+        let url = answering(response.into_bytes()).await;
         let outcome = PeerClient::new(None).fetch_members(&url, PATIENCE).await;
         match outcome {
             Ok(_) => assert_eq!(want, ""),

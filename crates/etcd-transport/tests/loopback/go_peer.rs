@@ -104,17 +104,17 @@ impl Two {
 
     /// Returns a positive response to any message of the leader.
     fn agree(&self, message: &Message) -> Option<Message> {
-        let answer = |kind| self.message(kind, message.term);
+        let respond = |kind| self.message(kind, message.term);
         match MessageType::try_from(message.r#type).ok()? {
-            MessageType::MsgVote => Some(answer(MessageType::MsgVoteResp)),
-            MessageType::MsgPreVote => Some(answer(MessageType::MsgPreVoteResp)),
+            MessageType::MsgVote => Some(respond(MessageType::MsgVoteResp)),
+            MessageType::MsgPreVote => Some(respond(MessageType::MsgPreVoteResp)),
             MessageType::MsgHeartbeat => {
                 let context = message.context.clone();
-                Some(Message { context, ..answer(MessageType::MsgHeartbeatResp) })
+                Some(Message { context, ..respond(MessageType::MsgHeartbeatResp) })
             }
             MessageType::MsgApp => {
                 let index = message.index + message.entries.len() as u64;
-                Some(Message { index, ..answer(MessageType::MsgAppResp) })
+                Some(Message { index, ..respond(MessageType::MsgAppResp) })
             }
             _ => None,
         }
@@ -212,8 +212,8 @@ async fn a_go_follower_reads_our_streams() {
     let taken = |index| {
         move |notes: &crate::support::Notes| {
             let kind = MessageType::MsgAppResp as i32;
-            let mut answers = notes.messages.iter().filter(|answer| answer.r#type == kind);
-            answers.find(|answer| answer.index == index && !answer.reject).map(|_| ())
+            let mut responses = notes.messages.iter().filter(|response| response.r#type == kind);
+            responses.find(|response| response.index == index && !response.reject).map(|_| ())
         }
     };
     let first = async {

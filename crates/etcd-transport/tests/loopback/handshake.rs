@@ -114,8 +114,8 @@ async fn messages_are_rejected_as_in_etcd() {
         ("POST /raft", good.clone(), message(2, 1), 204, ""),
     ];
     for (line, headers, body, status, said) in cases {
-        let (got, _, answer) = ask(member.address, line, &headers, &body).await;
-        assert_eq!((got, answer.as_str()), (status, said), "{line} {headers:?}");
+        let (got, _, response) = ask(member.address, line, &headers, &body).await;
+        assert_eq!((got, response.as_str()), (status, said), "{line} {headers:?}");
     }
     let got = member.node.notes.lock().messages.clone();
     assert_eq!(got, [heartbeat(2, 1, 9)], "only the valid message is received");

@@ -15,7 +15,7 @@ use etcd_proto::etcdserverpb::{
 use etcd_proto::leasepb::LeaseInternalRequest;
 use etcd_proto::prost::Message as _;
 use etcd_transport::{
-    LeaseNode, LeaseRefusal, LeaseRequestError, lease_routes, only_for_cluster, port_options,
+    LeaderLeaseError, LeaseNode, LeaseRequestError, lease_routes, only_for_cluster, port_options,
 };
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
@@ -30,27 +30,27 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// Knows the lease 7, which needs a request of its own. Renews leases from 100 on only in batches, with the id as TTL.
 struct Book;
 
-fn refusal(id: i64) -> LeaseRefusal {
+fn rejection(id: i64) -> LeaderLeaseError {
     match id {
-        8 => LeaseRefusal::NotPrimary,
-        9 => LeaseRefusal::Behind,
-        _ => LeaseRefusal::NotFound,
+        8 => LeaderLeaseError::NotPrimary,
+        9 => LeaderLeaseError::Behind,
+        _ => LeaderLeaseError::NotFound,
     }
 }
 
 #[async_trait]
 impl LeaseNode for Book {
-    async fn renew(&self, id: i64) -> Result<i64, LeaseRefusal> {
-        if id == 7 { Ok(60) } else { Err(refusal(id)) }
+    async fn renew(&self, id: i64) -> Result<i64, LeaderLeaseError> {
+        if id == 7 { Ok(60) } else { Err(rejection(id)) }
     }
 
     async fn try_renew(&self, id: i64) -> Option<i64> {
         (id >= 100).then_some(id)
     }
 
-    async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaseRefusal> {
+    async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaderLeaseError> {
         if id != 7 {
-            return Err(refusal(id));
+            return Err(rejection(id));
         }
         let keys = if keys { vec!["a".into(), vec![b'b'; 1 << 20].into()] } else { Vec::new() };
         Ok(LeaseTimeToLiveResponse { header: None, id, ttl: 30, granted_ttl: 60, keys })
@@ -83,11 +83,11 @@ async fn connections_to_the_leader_are_reused() {
     for id in [1, 8, 9] {
         let renewed = client.renew(&url, id, PATIENCE).await;
         assert!(
-            matches!(renewed, Err(LeaseRequestError::Refused(found)) if found == refusal(id)),
+            matches!(renewed, Err(LeaseRequestError::Refused(found)) if found == rejection(id)),
             "{renewed:?}"
         );
         let left = client.time_to_live(&url, id, PATIENCE).await;
-        assert!(matches!(left, Err(LeaseRequestError::Refused(found)) if found == refusal(id)), "{left:?}");
+        assert!(matches!(left, Err(LeaseRequestError::Refused(found)) if found == rejection(id)), "{left:?}");
     }
     drain.cancel();
     member.stop().await;

@@ -99,7 +99,7 @@ async fn a_stalled_snapshot_fails_and_a_second_one_fails_at_once() {
     let stall = Duration::from_millis(300);
     let options = Options {
         snapshot_stall: stall,
-        snapshot_answer: stall,
+        snapshot_response: stall,
         snapshot_retry: stall,
         ..Options::default()
     };
@@ -133,7 +133,7 @@ async fn a_go_member_gets_a_database_in_etcds_format() {
     let (posts, mut posted) = mpsc::unbounded_channel();
     let serving = tokio::spawn(async move {
         while let Ok((connection, _)) = go.accept().await {
-            tokio::spawn(answer_as_go(connection, posts.clone()));
+            tokio::spawn(respond_as_go(connection, posts.clone()));
         }
     });
     a.transport.add_peer(TO, &[url]).unwrap();
@@ -147,7 +147,7 @@ async fn a_go_member_gets_a_database_in_etcds_format() {
 
 /// Responds like Go's etcd: without the header that names our database format. Sends requests with a database
 /// to `posts`.
-async fn answer_as_go(mut connection: TcpStream, posts: mpsc::UnboundedSender<Vec<u8>>) {
+async fn respond_as_go(mut connection: TcpStream, posts: mpsc::UnboundedSender<Vec<u8>>) {
     let mut request = Vec::new();
     while let Ok(1..) = connection.read_buf(&mut request).await {
         let is_snapshot = request.starts_with(b"POST /raft/snapshot");
@@ -156,12 +156,12 @@ async fn answer_as_go(mut connection: TcpStream, posts: mpsc::UnboundedSender<Ve
             continue;
         }
         let request = std::mem::take(&mut request);
-        let answer =
+        let response =
             if is_snapshot { "204 No Content\r\n\r\n" } else { "200 OK\r\ncontent-length: 2\r\n\r\n{}" };
         if is_snapshot {
             let _ = posts.send(request);
         }
-        if connection.write_all(format!("HTTP/1.1 {answer}").as_bytes()).await.is_err() {
+        if connection.write_all(format!("HTTP/1.1 {response}").as_bytes()).await.is_err() {
             return;
         }
     }

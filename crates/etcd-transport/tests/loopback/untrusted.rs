@@ -57,8 +57,8 @@ async fn memory_for_messages_is_shared_between_addresses() {
         strangers.spawn(async move { Raw::open_from("127.0.0.2", address, &full).await.rest().await });
     }
     let mut refused = async || {
-        let answer = strangers.join_next().await.unwrap().unwrap();
-        assert!(answer.starts_with("HTTP/1.1 503"), "{answer}");
+        let response = strangers.join_next().await.unwrap().unwrap();
+        assert!(response.starts_with("HTTP/1.1 503"), "{response}");
     };
     // The third request exceeds the limit. The other two use almost everything, and one of them ends for a
     // member.

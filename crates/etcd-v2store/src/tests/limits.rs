@@ -2,8 +2,8 @@
 
 use super::*;
 
-fn cause(answer: Result<std::sync::Arc<Event>, Error>) -> String {
-    let error = answer.unwrap_err();
+fn cause(response: Result<std::sync::Arc<Event>, Error>) -> String {
+    let error = response.unwrap_err();
     assert_eq!(error.code, Code::RaftInternal);
     error.cause
 }

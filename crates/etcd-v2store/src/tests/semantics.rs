@@ -13,8 +13,8 @@ fn store() -> Store {
     store
 }
 
-fn json(answer: Result<std::sync::Arc<Event>, Error>) -> String {
-    match answer {
+fn json(response: Result<std::sync::Arc<Event>, Error>) -> String {
+    match response {
         Ok(event) => event.to_json(NOW),
         Err(error) => error.to_json(),
     }

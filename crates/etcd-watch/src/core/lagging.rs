@@ -112,7 +112,7 @@ impl Core {
     pub(crate) fn compacted(&mut self, key: Key, compact_revision: i64) {
         let Some(watcher) = self.get_mut(key) else { return };
         let (stream, id) = (watcher.stream, watcher.spec.id);
-        self.answer(stream, Response::Compacted { id, compact_revision });
+        self.respond(stream, Response::Compacted { id, compact_revision });
         self.streams[stream].compacted.insert(id);
         self.remove(key.slot);
     }

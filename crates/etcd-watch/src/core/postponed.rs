@@ -80,7 +80,7 @@ impl Core {
     }
 
     /// Answers some of the progress requests that waited for postponed watchers.
-    pub(crate) fn answer_progress_waits(&mut self) {
+    pub(crate) fn complete_progress_waits(&mut self) {
         for _ in 0..self.progress_waits.len().min(ANSWERED_AT_ONCE) {
             let Some(stream) = self.progress_waits.pop_front() else { return };
             self.retry_progress(stream);

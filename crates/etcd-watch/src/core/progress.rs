@@ -18,7 +18,7 @@ impl Core {
         let watcher = &self.watchers[slot];
         let is_reached = watcher.start.max(watcher.next - 1) <= self.revision;
         if is_reached && watcher.state == State::Synced && !self.is_postponed(slot) {
-            self.answer(stream, Response::Progress { id, revision: self.revision });
+            self.respond(stream, Response::Progress { id, revision: self.revision });
         }
     }
 
@@ -41,12 +41,12 @@ impl Core {
                 self.progress_waits.push_back(stream);
             }
         } else if last_start <= self.revision {
-            self.answer(stream, Response::Progress { id: ALL_WATCHERS, revision: self.revision });
+            self.respond(stream, Response::Progress { id: ALL_WATCHERS, revision: self.revision });
         }
     }
 
     /// Answers the requests that waited for the hub to reach the revision of the store.
-    pub(super) fn answer_commit_waits(&mut self) {
+    pub(super) fn complete_commit_waits(&mut self) {
         for stream in mem::take(&mut self.commit_waits) {
             self.retry_progress(stream);
         }

@@ -109,8 +109,8 @@ fn errors_have_gos_texts() {
         ),
         ("get a", &[("ETCDCTL_API", "2")], "ETCDCTL_API must be 3 or unset: the v2 API is not supported"),
     ] {
-        let refusal = parse_line(line, environment).unwrap_err();
-        assert_eq!(refusal, CommandLineError::Invalid(Failure::new(Code::Error, text)), "{line}");
+        let error = parse_line(line, environment).unwrap_err();
+        assert_eq!(error, CommandLineError::Invalid(Failure::new(Code::Error, text)), "{line}");
     }
 }
 

@@ -49,7 +49,7 @@ impl Client {
             attempts += 1;
             let connection = self.ready().await?;
             let status = match self.unary(&connection, call.path, request.clone()).await {
-                Ok(answer) => return Ok(answer),
+                Ok(response) => return Ok(response),
                 Err(status) => status,
             };
             if attempts == MOST_ATTEMPTS
@@ -70,12 +70,12 @@ impl Client {
             return Ok(());
         }
         let request = AuthenticateRequest { name: name.clone(), password: password.clone() };
-        let answer = async {
+        let response = async {
             let connection = self.connection().await;
             self.unary(&connection, calls::AUTHENTICATE.path, request).await.map_err(CallError::from)
         };
-        let token = match self.within(self.settings.dial_timeout, answer).await {
-            Ok(answer) => Some(token_in(&answer)?),
+        let token = match self.within(self.settings.dial_timeout, response).await {
+            Ok(response) => Some(token_in(&response)?),
             Err(error) if error.says("authentication is not enabled") => None,
             Err(error) => return Err(error),
         };
@@ -103,7 +103,7 @@ impl Client {
             grpc.streaming(request, PathAndQuery::from_static(path), ProstCodec::<Q, A>::default()).await
         };
         match opened.await {
-            Ok(answers) => Ok(answers.into_inner()),
+            Ok(responses) => Ok(responses.into_inner()),
             Err(status) => {
                 self.drop_connection(&connection);
                 Err(status.into())
@@ -116,13 +116,13 @@ impl Client {
         self.within(self.settings.command_timeout, async { Ok(self.connection().await) }).await
     }
 
-    /// Returns an error if `answer` takes longer than `limit`.
+    /// Returns an error if `response` takes longer than `limit`.
     pub(crate) async fn within<T>(
         &self,
         limit: Duration,
-        answer: impl Future<Output = Result<T, CallError>>,
+        response: impl Future<Output = Result<T, CallError>>,
     ) -> Result<T, CallError> {
-        timeout(limit, answer).await.unwrap_or_else(|_| {
+        timeout(limit, response).await.unwrap_or_else(|_| {
             let state = self.state.lock();
             let is_connected = state.connection.is_some();
             Err(CallError::Deadline(if is_connected { Vec::new() } else { state.unreachable.clone() }))
@@ -137,8 +137,8 @@ impl Client {
         let mut request = Request::new(message);
         self.add_metadata(request.metadata_mut());
         let mut grpc = self.grpc(&connection.channel).await?;
-        let answer = grpc.unary(request, PathAndQuery::from_static(path), ProstCodec::default()).await?;
-        Ok(answer.into_inner())
+        let response = grpc.unary(request, PathAndQuery::from_static(path), ProstCodec::default()).await?;
+        Ok(response.into_inner())
     }
 
     async fn grpc(&self, channel: &Channel) -> Result<Grpc<Channel>, Status> {
@@ -201,6 +201,6 @@ impl Client {
     }
 }
 
-fn token_in(answer: &AuthenticateResponse) -> Result<MetadataValue<Ascii>, CallError> {
-    answer.token.parse().map_err(|_| Status::internal("the server gave an unusable token").into())
+fn token_in(response: &AuthenticateResponse) -> Result<MetadataValue<Ascii>, CallError> {
+    response.token.parse().map_err(|_| Status::internal("the server gave an unusable token").into())
 }

@@ -99,7 +99,7 @@ impl Settings {
             .http2_keep_alive_interval(self.keepalive_time.max(SHORTEST_KEEPALIVE))
             .keep_alive_timeout(self.keepalive_timeout)
             .http2_adaptive_window(true);
-        let (first_byte, answer) = oneshot::channel();
+        let (first_byte, response) = oneshot::channel();
         let first_byte = Arc::new(parking_lot::Mutex::new(Some(first_byte)));
         let (settings, endpoint) = (self.clone(), endpoint.clone());
         let connector = tower::service_fn(move |_: Uri| {
@@ -113,7 +113,7 @@ impl Settings {
         let opened = async {
             let channel =
                 transport.connect_with_connector(connector).await.map_err(|error| reason(&error))?;
-            answer.await.map_err(|_| "connection closed before server preface received".to_owned())??;
+            response.await.map_err(|_| "connection closed before server preface received".to_owned())??;
             Ok(channel)
         };
         timeout(self.dial_timeout, opened).await.unwrap_or_else(|_| Err("i/o timeout".to_owned()))

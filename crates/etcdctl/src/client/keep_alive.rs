@@ -14,9 +14,9 @@ impl Client {
     /// Renews a lease once. If the lease does not exist, the TTL in the response is 0.
     pub(crate) async fn renew(&self, id: i64) -> Result<LeaseKeepAliveResponse, CallError> {
         let request = tokio_stream::once(LeaseKeepAliveRequest { id });
-        let mut answers = self.stream("/etcdserverpb.Lease/LeaseKeepAlive", request).await?;
-        let answer = answers.message().await?;
-        answer.ok_or_else(|| tonic::Status::unavailable("the server closed the stream").into())
+        let mut responses = self.stream("/etcdserverpb.Lease/LeaseKeepAlive", request).await?;
+        let response = responses.message().await?;
+        response.ok_or_else(|| tonic::Status::unavailable("the server closed the stream").into())
     }
 }
 
@@ -43,12 +43,12 @@ impl KeepAlive {
             sleep_until(self.next).await;
             let left = self.deadline.saturating_duration_since(Instant::now());
             match self.client.within(left, self.client.renew(self.id)).await {
-                Ok(answer) if answer.ttl <= 0 => return None,
-                Ok(answer) => {
-                    let time = Duration::from_secs(answer.ttl.unsigned_abs());
+                Ok(response) if response.ttl <= 0 => return None,
+                Ok(response) => {
+                    let time = Duration::from_secs(response.ttl.unsigned_abs());
                     self.next = Instant::now() + time / 3;
                     self.deadline = Instant::now() + time;
-                    return Some(answer);
+                    return Some(response);
                 }
                 Err(_) if Instant::now() >= self.deadline => return None,
                 Err(_) => self.next = Instant::now() + PAUSE,

@@ -23,7 +23,7 @@ impl<Q, A> Call<Q, A> {
 }
 
 macro_rules! calls {
-    ($($name:ident: $request:ident => $answer:ident, $kind:ident $path:literal;)*) => {
+    ($($name:ident: $request:ident => $response:ident, $kind:ident $path:literal;)*) => {
         /// All unary calls.
         ///
         /// Source: etcd `client/v3/retry.go`.
@@ -34,7 +34,7 @@ macro_rules! calls {
 
             $(
                 #[doc = concat!("`", $path, "`")]
-                pub const $name: Call<etcdserverpb::$request, etcdserverpb::$answer> =
+                pub const $name: Call<etcdserverpb::$request, etcdserverpb::$response> =
                     Call::$kind(concat!("/etcdserverpb.", $path));
             )*
         }

@@ -38,7 +38,7 @@ pub(crate) struct Watches {
 
 struct Open {
     requests: mpsc::Sender<WatchRequest>,
-    answers: Streaming<WatchResponse>,
+    responses: Streaming<WatchResponse>,
 }
 
 /// An update of a watcher.
@@ -100,7 +100,7 @@ impl Watches {
                 return std::future::pending().await;
             }
             let outcome = match &mut self.stream {
-                Some(stream) => stream.answers.message().await.map_err(CallError::from),
+                Some(stream) => stream.responses.message().await.map_err(CallError::from),
                 None => match self.open().await {
                     Ok(stream) => {
                         self.stream = Some(stream);
@@ -111,7 +111,7 @@ impl Watches {
                 },
             };
             match outcome {
-                Ok(Some(answer)) => self.take(answer),
+                Ok(Some(response)) => self.take(response),
                 Ok(None) => self.stream = None,
                 Err(error) if is_passing(&error) => {
                     self.stream = None;
@@ -132,29 +132,29 @@ impl Watches {
         }
         // The auth token may have expired while the last stream was open.
         self.client.login().await?;
-        let answers = self.client.stream("/etcdserverpb.Watch/Watch", ReceiverStream::new(stream)).await?;
-        Ok(Open { requests, answers })
+        let responses = self.client.stream("/etcdserverpb.Watch/Watch", ReceiverStream::new(stream)).await?;
+        Ok(Open { requests, responses })
     }
 
     /// Assigns a response to its watcher, or to all of them.
-    fn take(&mut self, answer: WatchResponse) {
-        let revision = answer.header.as_ref().map_or(0, |header| header.revision);
-        let id = answer.watch_id;
-        if id == -1 && !answer.created {
+    fn take(&mut self, response: WatchResponse) {
+        let revision = response.header.as_ref().map_or(0, |header| header.revision);
+        let id = response.watch_id;
+        if id == -1 && !response.created {
             self.waiting
-                .extend(self.watchers.iter().map(|w| (w.watch_id, WatchUpdate::Response(answer.clone()))));
+                .extend(self.watchers.iter().map(|w| (w.watch_id, WatchUpdate::Response(response.clone()))));
             return;
         }
         // A rejected watcher gets no id. Responses have the order of the requests, so it belongs to the first
         // one.
         let at = self.watchers.iter().position(|watcher| watcher.watch_id == id || id == -1);
         let Some(at) = at else { return };
-        if answer.canceled {
+        if response.canceled {
             let id = self.watchers.remove(at).watch_id;
-            let update = if answer.compact_revision != 0 {
-                WatchUpdate::Canceled(answer, COMPACTED.to_owned())
-            } else if answer.created {
-                let reason = answer.cancel_reason.clone();
+            let update = if response.compact_revision != 0 {
+                WatchUpdate::Canceled(response, COMPACTED.to_owned())
+            } else if response.created {
+                let reason = response.cancel_reason.clone();
                 WatchUpdate::Canceled(canceled(), reason)
             } else {
                 WatchUpdate::Closed
@@ -163,12 +163,12 @@ impl Watches {
             return;
         }
         let watcher = &mut self.watchers[at];
-        let last = answer.events.last().and_then(|event| event.kv.as_ref()).map(|kv| kv.mod_revision);
-        if !answer.created || watcher.start_revision == 0 {
+        let last = response.events.last().and_then(|event| event.kv.as_ref()).map(|kv| kv.mod_revision);
+        if !response.created || watcher.start_revision == 0 {
             watcher.start_revision = last.unwrap_or(revision) + 1;
         }
-        if !answer.created {
-            self.waiting.push_back((id, WatchUpdate::Response(answer)));
+        if !response.created {
+            self.waiting.push_back((id, WatchUpdate::Response(response)));
         }
     }
 

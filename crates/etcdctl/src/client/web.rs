@@ -27,12 +27,13 @@ impl Client {
             let connection = tokio::spawn(connection);
             let request =
                 Request::get(path).header(header::HOST, endpoint.authority()).body(Empty::<Bytes>::new());
-            let answer = sender.send_request(request.map_err(|e| e.to_string())?).await;
-            let answer = answer.map_err(|e| e.to_string())?;
-            if !answer.status().is_success() {
-                return Err(format!("the server responded with {}", answer.status()));
+            let response = sender.send_request(request.map_err(|e| e.to_string())?).await;
+            let response = response.map_err(|e| e.to_string())?;
+            if !response.status().is_success() {
+                return Err(format!("the server responded with {}", response.status()));
             }
-            let body = Limited::new(answer.into_body(), LIMIT).collect().await.map_err(|e| e.to_string())?;
+            let body =
+                Limited::new(response.into_body(), LIMIT).collect().await.map_err(|e| e.to_string())?;
             connection.abort();
             Ok(String::from_utf8_lossy(&body.to_bytes()).into_owned())
         };

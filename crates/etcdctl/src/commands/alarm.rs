@@ -34,7 +34,7 @@ enum Command {
 }
 
 pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
-    let answer = match arguments.command {
+    let response = match arguments.command {
         Command::Disarm { words } => {
             none(&words, "alarm disarm command accepts no arguments")?;
             let client = context.client().await?;
@@ -45,7 +45,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
             context.call(&calls::ALARM, AlarmRequest::default()).await?
         }
     };
-    context.show(&Reply::Alarms(answer))
+    context.show(&Reply::Alarms(response))
 }
 
 /// Clears all alarms. The response is combined from several ones and has no header.

@@ -55,8 +55,8 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         }
         Command::Status { words } => {
             refuse(&words, "status")?;
-            let answer = context.call(&calls::AUTH_STATUS, AuthStatusRequest {}).await?;
-            context.show(&Reply::AuthStatus(answer))
+            let response = context.call(&calls::AUTH_STATUS, AuthStatusRequest {}).await?;
+            context.show(&Reply::AuthStatus(response))
         }
     }
 }

@@ -66,9 +66,9 @@ impl Candidate {
         let key = Bytes::from([&prefix[..], format!("{:x}", session.lease).as_bytes()].concat());
         let put = PutRequest { key: key.clone(), value, lease: session.lease, ..PutRequest::default() };
         // The lease is new, so the key should not exist. If it exists, the request was sent twice.
-        let answer = write_if(client, &key, 0, Request::RequestPut(put)).await?;
-        let mut candidate = Self { client: client.clone(), prefix, key, revision: revision(&answer) };
-        if !answer.succeeded {
+        let response = write_if(client, &key, 0, Request::RequestPut(put)).await?;
+        let mut candidate = Self { client: client.clone(), prefix, key, revision: revision(&response) };
+        if !response.succeeded {
             let mine = candidate.read().await?;
             candidate.revision = mine.kvs.first().map_or(candidate.revision, |kv| kv.create_revision);
         }
@@ -88,10 +88,10 @@ impl Candidate {
                 max_create_revision: self.revision - 1,
                 ..RangeRequest::default()
             };
-            let answer = self.client.call_without_limit(&calls::RANGE, request).await?;
-            let Some(older) = answer.kvs.first() else { return Ok(has_waited) };
+            let response = self.client.call_without_limit(&calls::RANGE, request).await?;
+            let Some(older) = response.kvs.first() else { return Ok(has_waited) };
             has_waited = true;
-            let seen = answer.header.map_or(0, |header| header.revision);
+            let seen = response.header.map_or(0, |header| header.revision);
             until_deleted(&self.client, older.key.clone(), seen).await?;
         }
     }
@@ -133,8 +133,8 @@ async fn write_if(
     client.call_without_limit(&calls::TXN, request).await
 }
 
-fn revision(answer: &TxnResponse) -> i64 {
-    answer.header.as_ref().map_or(0, |header| header.revision)
+fn revision(response: &TxnResponse) -> i64 {
+    response.header.as_ref().map_or(0, |header| header.revision)
 }
 
 /// Waits until a key is deleted. It existed at the revision `seen`.
@@ -142,8 +142,8 @@ async fn until_deleted(client: &Client, key: Bytes, seen: i64) -> Result<(), Cal
     let mut watches = Watches::new(client.clone());
     watches.add(WatchCreateRequest { key, start_revision: seen + 1, ..WatchCreateRequest::default() }).await;
     loop {
-        let answer = news(watches.next().await.1)?;
-        if answer.events.iter().any(|event| event.r#type == EventType::Delete as i32) {
+        let response = news(watches.next().await.1)?;
+        if response.events.iter().any(|event| event.r#type == EventType::Delete as i32) {
             return Ok(());
         }
     }
@@ -152,7 +152,7 @@ async fn until_deleted(client: &Client, key: Bytes, seen: i64) -> Result<(), Cal
 /// Returns the response of a watcher, or an error if the watcher has ended.
 pub(super) fn news(update: WatchUpdate) -> Result<WatchResponse, CallError> {
     match update {
-        WatchUpdate::Response(answer) => Ok(answer),
+        WatchUpdate::Response(response) => Ok(response),
         WatchUpdate::Canceled(_, reason) => Err(CallError::Local(reason)),
         WatchUpdate::Closed => Err(CallError::Local("lost watcher waiting for delete".to_owned())),
     }

@@ -92,8 +92,8 @@ async fn delete_all(client: &Client, prefix: &str) -> Result<i64, CallError> {
     let key = prefix.to_owned().into_bytes();
     let range_end = prefix_end(&key);
     let request = DeleteRangeRequest { key: key.into(), range_end, prev_kv: false };
-    let answer = client.call_without_limit(&calls::DELETE, request).await?;
-    Ok(answer.header.map_or(0, |header| header.revision))
+    let response = client.call_without_limit(&calls::DELETE, request).await?;
+    Ok(response.header.map_or(0, |header| header.revision))
 }
 
 async fn compact(client: &Client, revision: i64) -> Result<(), Failure> {

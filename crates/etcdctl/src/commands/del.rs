@@ -47,8 +47,8 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         ));
         tokio::time::sleep(PAUSE).await;
     }
-    let answer = context.call(&calls::DELETE, request).await?;
-    context.show(&Reply::Delete(answer))
+    let response = context.call(&calls::DELETE, request).await?;
+    context.show(&Reply::Delete(response))
 }
 
 impl Arguments {

@@ -46,8 +46,8 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         Command::Cancel { .. } => ("cancel", DowngradeAction::Cancel, String::new()),
     };
     let request = DowngradeRequest { action: action as i32, version };
-    let answer = context.call(&calls::DOWNGRADE, request).await?;
-    context.show(&Reply::Downgrade { action: name, answer })
+    let response = context.call(&calls::DOWNGRADE, request).await?;
+    context.show(&Reply::Downgrade { action: name, response })
 }
 
 fn version(words: &[String]) -> Result<String, Failure> {

@@ -58,8 +58,8 @@ async fn campaign(context: &Context, name: &[u8], value: Bytes) -> Result<(), Fa
             return Err(Failure::new(Code::Error, "context canceled"));
         }
     }
-    let answer = candidate.read().await?;
-    context.show(&Reply::Range { answer, values_only: false })?;
+    let response = candidate.read().await?;
+    context.show(&Reply::Range { response, values_only: false })?;
     tokio::select! {
         () = signals.next() => Ok(candidate.resign().await?),
         () = session.lost() => Err(Failure::new(Code::Error, "elect: session expired")),
@@ -88,22 +88,22 @@ async fn follow_leader(context: &Context, client: &Client, prefix: &Bytes) -> Re
     let leader = leader(client, prefix).await.map_err(lost)?;
     let key = leader.kvs.first().map(|kv| kv.key.clone()).unwrap_or_default();
     let seen = leader.header.map_or(0, |header| header.revision);
-    context.show(&Reply::Range { answer: leader, values_only: false })?;
+    context.show(&Reply::Range { response: leader, values_only: false })?;
 
     let mut watches = Watches::new(client.clone());
     watches.add(WatchCreateRequest { key, start_revision: seen + 1, ..WatchCreateRequest::default() }).await;
     loop {
-        let answer = news(watches.next().await.1).map_err(lost)?;
-        for event in answer.events {
+        let response = news(watches.next().await.1).map_err(lost)?;
+        for event in response.events {
             if event.r#type == EventType::Delete as i32 {
                 return Ok(());
             }
-            let answer = RangeResponse {
-                header: answer.header,
+            let response = RangeResponse {
+                header: response.header,
                 kvs: event.kv.into_iter().collect(),
                 ..RangeResponse::default()
             };
-            context.show(&Reply::Range { answer, values_only: false })?;
+            context.show(&Reply::Range { response, values_only: false })?;
         }
     }
 }
@@ -118,24 +118,24 @@ async fn leader(client: &Client, prefix: &Bytes) -> Result<RangeResponse, CallEr
         sort_target: SortTarget::Create as i32,
         ..RangeRequest::default()
     };
-    let answer = client.call_without_limit(&calls::RANGE, request).await?;
+    let response = client.call_without_limit(&calls::RANGE, request).await?;
     let answered = |header, kv: KeyValue| RangeResponse { header, kvs: vec![kv], ..RangeResponse::default() };
-    if let Some(kv) = answer.kvs.first() {
-        return Ok(answered(answer.header, kv.clone()));
+    if let Some(kv) = response.kvs.first() {
+        return Ok(answered(response.header, kv.clone()));
     }
     let mut watches = Watches::new(client.clone());
     let create = WatchCreateRequest {
         key: prefix.clone(),
         range_end: prefix_end(prefix),
-        start_revision: answer.header.map_or(0, |header| header.revision) + 1,
+        start_revision: response.header.map_or(0, |header| header.revision) + 1,
         ..WatchCreateRequest::default()
     };
     watches.add(create).await;
     loop {
-        let answer = news(watches.next().await.1)?;
-        let put = answer.events.into_iter().find(|event| event.r#type == EventType::Put as i32);
+        let response = news(watches.next().await.1)?;
+        let put = response.events.into_iter().find(|event| event.r#type == EventType::Put as i32);
         if let Some(kv) = put.and_then(|event| event.kv) {
-            let header = answer.header.map(|header| etcd_proto::etcdserverpb::ResponseHeader {
+            let header = response.header.map(|header| etcd_proto::etcdserverpb::ResponseHeader {
                 revision: kv.mod_revision,
                 ..header
             });

@@ -92,9 +92,9 @@ async fn check(client: Client, endpoint: &str) -> Health {
     }
     let begun = Instant::now();
     let request = RangeRequest { key: "health".into(), ..RangeRequest::default() };
-    let answer = client.call(&calls::RANGE, request).await;
+    let response = client.call(&calls::RANGE, request).await;
     health.took = go::duration(begun.elapsed());
-    match answer {
+    match response {
         Err(error) if !error.says("permission denied") => health.error = error.to_string(),
         _ => health.error = alarms(&client).await,
     }
@@ -105,9 +105,9 @@ async fn check(client: Client, endpoint: &str) -> Health {
 async fn alarms(client: &Client) -> String {
     match client.call(&calls::ALARM, AlarmRequest::default()).await {
         Err(_) => "Unable to fetch the alarm list".to_owned(),
-        Ok(answer) if answer.alarms.is_empty() => String::new(),
-        Ok(answer) => {
-            let names = answer.alarms.iter().map(|alarm| match AlarmType::try_from(alarm.alarm) {
+        Ok(response) if response.alarms.is_empty() => String::new(),
+        Ok(response) => {
+            let names = response.alarms.iter().map(|alarm| match AlarmType::try_from(alarm.alarm) {
                 Ok(AlarmType::Nospace) => "NOSPACE ",
                 Ok(AlarmType::Corrupt) => "CORRUPT ",
                 _ => "UNKNOWN ",
@@ -118,17 +118,17 @@ async fn alarms(client: &Client) -> String {
 }
 
 async fn status(context: &Context, client: &Client, endpoints: &[String]) -> Result<(), Failure> {
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for endpoint in endpoints {
         let client = client.only(endpoint);
         client.login().await.map_err(with_code(Code::BadConnection))?;
         match client.call(&calls::STATUS, StatusRequest {}).await {
-            Ok(answer) => answers.push((endpoint.clone(), answer)),
+            Ok(response) => responses.push((endpoint.clone(), response)),
             Err(error) => warn_about("status", endpoint, error),
         }
     }
-    let is_complete = answers.len() == endpoints.len();
-    context.show(&Reply::EndpointStatus(answers))?;
+    let is_complete = responses.len() == endpoints.len();
+    context.show(&Reply::EndpointStatus(responses))?;
     if is_complete { Ok(()) } else { Err(Failure::silent(Code::Error as u8)) }
 }
 
@@ -138,20 +138,20 @@ async fn hashes(
     endpoints: &[String],
     revision: i64,
 ) -> Result<(), Failure> {
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     let mut failure = None;
     for endpoint in endpoints {
         let client = client.only(endpoint);
         client.login().await.map_err(with_code(Code::BadConnection))?;
         match client.call(&calls::HASH_KV, HashKvRequest { revision }).await {
-            Ok(answer) => answers.push((endpoint.clone(), answer)),
+            Ok(response) => responses.push((endpoint.clone(), response)),
             Err(error) => {
                 failure = Some(Failure::new(Code::Error, &error));
                 warn_about("hash", endpoint, error);
             }
         }
     }
-    context.show(&Reply::EndpointHashes(answers))?;
+    context.show(&Reply::EndpointHashes(responses))?;
     failure.map_or(Ok(()), Err)
 }
 

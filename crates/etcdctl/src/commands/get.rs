@@ -76,7 +76,7 @@ pub(crate) struct Arguments {
 pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
     let request = arguments.request()?;
     let client = context.client().await?;
-    let answer = if arguments.stream {
+    let response = if arguments.stream {
         client.within(context.limits().command_timeout, in_parts(&client, request)).await?
     } else {
         client.call(&calls::RANGE, request).await?
@@ -88,7 +88,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
     if arguments.print_value_only && format != Format::Simple {
         return Err(Failure::arguments("print-value-only is only for `--write-out=simple`"));
     }
-    context.show(&Reply::Range { answer, values_only: arguments.print_value_only })
+    context.show(&Reply::Range { response, values_only: arguments.print_value_only })
 }
 
 impl Arguments {

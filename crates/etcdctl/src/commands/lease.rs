@@ -69,15 +69,15 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
             let id = lease_id(one(&words, "lease timetolive command needs lease ID as argument")?)?;
             let request = LeaseTimeToLiveRequest { id, keys };
             let client = context.client().await?;
-            let answer = client.call_without_limit(&calls::LEASE_TIME_TO_LIVE, request).await;
-            let answer = answer.map_err(with_code(Code::BadConnection))?;
-            context.show(&Reply::LeaseTimeToLive { answer, with_keys: keys })
+            let response = client.call_without_limit(&calls::LEASE_TIME_TO_LIVE, request).await;
+            let response = response.map_err(with_code(Code::BadConnection))?;
+            context.show(&Reply::LeaseTimeToLive { response, with_keys: keys })
         }
         Command::List { words } => {
             none(&words, "lease list command accepts no arguments")?;
             let client = context.client().await?;
-            let answer = client.call_without_limit(&calls::LEASES, LeaseLeasesRequest {}).await;
-            context.show(&Reply::Leases(answer.map_err(with_code(Code::BadConnection))?))
+            let response = client.call_without_limit(&calls::LEASES, LeaseLeasesRequest {}).await;
+            context.show(&Reply::Leases(response.map_err(with_code(Code::BadConnection))?))
         }
         Command::KeepAlive { words, once } => keep_alive(context, &words, once).await,
     }
@@ -87,32 +87,32 @@ async fn grant(context: &Context, words: &[String]) -> Result<(), Failure> {
     let ttl = one(words, "lease grant command needs TTL argument")?;
     let ttl = go::parse_int(ttl, 10).map_err(|reason| Failure::arguments(format!("bad TTL ({reason})")))?;
     let client = context.client().await?;
-    let answer = client.call(&calls::LEASE_GRANT, LeaseGrantRequest { ttl, id: 0 }).await;
-    let answer = answer.map_err(|error| Failure::from(error).context("failed to grant lease"))?;
-    context.show(&Reply::LeaseGranted(answer))
+    let response = client.call(&calls::LEASE_GRANT, LeaseGrantRequest { ttl, id: 0 }).await;
+    let response = response.map_err(|error| Failure::from(error).context("failed to grant lease"))?;
+    context.show(&Reply::LeaseGranted(response))
 }
 
 async fn revoke(context: &Context, words: &[String]) -> Result<(), Failure> {
     let id = lease_id(one(words, "lease revoke command needs 1 argument")?)?;
     let client = context.client().await?;
-    let answer = client.call(&calls::LEASE_REVOKE, LeaseRevokeRequest { id }).await;
-    let answer = answer.map_err(|error| Failure::from(error).context("failed to revoke lease"))?;
-    context.show(&Reply::LeaseRevoked { id, header: answer.header })
+    let response = client.call(&calls::LEASE_REVOKE, LeaseRevokeRequest { id }).await;
+    let response = response.map_err(|error| Failure::from(error).context("failed to revoke lease"))?;
+    context.show(&Reply::LeaseRevoked { id, header: response.header })
 }
 
 async fn keep_alive(context: &Context, words: &[String], once: bool) -> Result<(), Failure> {
     let id = lease_id(one(words, "lease keep-alive command needs lease ID as argument")?)?;
     let client = context.client().await?;
     if once {
-        let answer = client.renew(id).await.map_err(with_code(Code::BadConnection))?;
-        if answer.ttl <= 0 {
+        let response = client.renew(id).await.map_err(with_code(Code::BadConnection))?;
+        if response.ttl <= 0 {
             return Err(Failure::new(Code::BadConnection, "etcdserver: requested lease not found"));
         }
-        return context.show(&Reply::LeaseRenewed(answer));
+        return context.show(&Reply::LeaseRenewed(response));
     }
     let mut renewals = KeepAlive::new(client, id);
-    while let Some(answer) = renewals.next().await {
-        context.show(&Reply::LeaseRenewed(answer))?;
+    while let Some(response) = renewals.next().await {
+        context.show(&Reply::LeaseRenewed(response))?;
     }
     if context.is_simple() {
         screen::print_line(format_args!("lease {id:016x} expired or revoked."))

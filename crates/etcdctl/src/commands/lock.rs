@@ -62,7 +62,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         outcome?;
         return Ok(unlocked?);
     }
-    context.show(&Reply::Range { answer: held, values_only: false })?;
+    context.show(&Reply::Range { response: held, values_only: false })?;
     tokio::select! {
         () = signals.next() => Ok(lock.resign().await?),
         () = session.lost() => Err(Failure::new(Code::Error, "session expired")),

@@ -150,18 +150,18 @@ impl Mirror {
                 revision,
                 ..RangeRequest::default()
             };
-            let answer = self.from.call_without_limit(&calls::RANGE, request).await?;
+            let response = self.from.call_without_limit(&calls::RANGE, request).await?;
             if revision == 0 {
-                revision = answer.header.map_or(0, |header| header.revision);
+                revision = response.header.map_or(0, |header| header.revision);
             }
-            for kv in &answer.kvs {
+            for kv in &response.kvs {
                 let (key, value) = (self.names.renamed(&kv.key), kv.value.clone());
                 let put = PutRequest { key, value, ..PutRequest::default() };
                 self.to.call_without_limit(&calls::PUT, put).await?;
                 self.copied += 1;
             }
-            match answer.kvs.last() {
-                Some(last) if answer.more => key = [&last.key[..], b"\0"].concat().into(),
+            match response.kvs.last() {
+                Some(last) if response.more => key = [&last.key[..], b"\0"].concat().into(),
                 _ => return Ok(revision),
             }
         }
@@ -180,7 +180,7 @@ impl Mirror {
             tokio::select! {
                 _ = report.tick() => screen::print_line(self.copied)?,
                 (_, update) = watches.next() => match update {
-                    WatchUpdate::Response(answer) => self.copy(&answer.events).await?,
+                    WatchUpdate::Response(response) => self.copy(&response.events).await?,
                     WatchUpdate::Canceled(_, reason) => return Err(Failure::new(Code::Error, reason)),
                     WatchUpdate::Closed => return Err(Failure::new(Code::Error, "the server has ended the watch")),
                 }

@@ -74,27 +74,27 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         Command::Add { words, peer_urls, learner } => add(context, &words, &peer_urls, learner).await,
         Command::Remove { words } => {
             let id = member_id(&words)?;
-            let answer = context.call(&calls::MEMBER_REMOVE, MemberRemoveRequest { id }).await?;
-            let answer = MemberListResponse { header: answer.header, members: answer.members };
-            context.show(&Reply::MemberChanged { what: "removed from", id, answer })
+            let response = context.call(&calls::MEMBER_REMOVE, MemberRemoveRequest { id }).await?;
+            let response = MemberListResponse { header: response.header, members: response.members };
+            context.show(&Reply::MemberChanged { what: "removed from", id, response })
         }
         Command::Update { words, peer_urls } => {
             let id = member_id(&words)?;
             let request = MemberUpdateRequest { id, peer_ur_ls: urls(&peer_urls)? };
-            let answer = context.call(&calls::MEMBER_UPDATE, request).await?;
-            let answer = MemberListResponse { header: answer.header, members: answer.members };
-            context.show(&Reply::MemberChanged { what: "updated in", id, answer })
+            let response = context.call(&calls::MEMBER_UPDATE, request).await?;
+            let response = MemberListResponse { header: response.header, members: response.members };
+            context.show(&Reply::MemberChanged { what: "updated in", id, response })
         }
         Command::List { consistency, .. } => {
             let request = MemberListRequest { linearizable: !is_serializable(&consistency)? };
-            let answer = context.call(&calls::MEMBERS, request).await?;
-            context.show(&Reply::Members(answer))
+            let response = context.call(&calls::MEMBERS, request).await?;
+            context.show(&Reply::Members(response))
         }
         Command::Promote { words } => {
             let id = member_id(&words)?;
-            let answer = context.call(&calls::MEMBER_PROMOTE, MemberPromoteRequest { id }).await?;
-            let answer = MemberListResponse { header: answer.header, members: answer.members };
-            context.show(&Reply::MemberChanged { what: "promoted in", id, answer })
+            let response = context.call(&calls::MEMBER_PROMOTE, MemberPromoteRequest { id }).await?;
+            let response = MemberListResponse { header: response.header, members: response.members };
+            context.show(&Reply::MemberChanged { what: "promoted in", id, response })
         }
     }
 }
@@ -110,15 +110,15 @@ async fn add(context: &Context, words: &[String], peer_urls: &str, is_learner: b
         }
     };
     let request = MemberAddRequest { peer_ur_ls: urls(peer_urls)?, is_learner };
-    let answer = context.call(&calls::MEMBER_ADD, request).await?;
-    context.show(&Reply::MemberAdded(answer.clone()))?;
-    if context.is_simple() { screen::print_line(settings(&answer, name, peer_urls)) } else { Ok(()) }
+    let response = context.call(&calls::MEMBER_ADD, request).await?;
+    context.show(&Reply::MemberAdded(response.clone()))?;
+    if context.is_simple() { screen::print_line(settings(&response, name, peer_urls)) } else { Ok(()) }
 }
 
 /// Returns the settings for the first start of the new member, in shell syntax.
-fn settings(answer: &MemberAddResponse, name: &str, peer_urls: &str) -> String {
-    let new = answer.member.as_ref().map(|member| member.id);
-    let cluster: Vec<String> = answer
+fn settings(response: &MemberAddResponse, name: &str, peer_urls: &str) -> String {
+    let new = response.member.as_ref().map(|member| member.id);
+    let cluster: Vec<String> = response
         .members
         .iter()
         .flat_map(|member| {
@@ -161,13 +161,13 @@ mod tests {
             peer_ur_ls: vec![url.into()],
             ..Member::default()
         };
-        let answer = MemberAddResponse {
+        let response = MemberAddResponse {
             header: None,
             member: Some(member(2, "", "http://b:1")),
             members: vec![member(1, "infra0", "http://a:1"), member(2, "", "http://b:1")],
         };
         assert_eq!(
-            settings(&answer, "infra1", "http://b:1"),
+            settings(&response, "infra1", "http://b:1"),
             "\nETCD_NAME=\"infra1\"\nETCD_INITIAL_CLUSTER=\"infra0=http://a:1,infra1=http://b:1\"\n\
              ETCD_INITIAL_ADVERTISE_PEER_URLS=\"http://b:1\"\nETCD_INITIAL_CLUSTER_STATE=\"existing\""
         );

@@ -27,8 +27,8 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
     let Some((leader, from)) = find_leader(&client, &endpoints).await? else {
         return Err(Failure::arguments(format!("no leader endpoint given at [{}]", endpoints.join(" "))));
     };
-    let answer = leader.call(&calls::MOVE_LEADER, MoveLeaderRequest { target_id: to }).await?;
-    context.show(&Reply::LeaderMoved { from, to, answer })
+    let response = leader.call(&calls::MOVE_LEADER, MoveLeaderRequest { target_id: to }).await?;
+    context.show(&Reply::LeaderMoved { from, to, response })
 }
 
 /// Returns a client for the leader, and the leader's id.

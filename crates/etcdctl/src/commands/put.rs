@@ -40,8 +40,8 @@ pub(crate) struct Arguments {
 
 pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
     let request = arguments.request(read_value)?;
-    let answer = context.call(&calls::PUT, request).await?;
-    context.show(&Reply::Put(answer))
+    let response = context.call(&calls::PUT, request).await?;
+    context.show(&Reply::Put(response))
 }
 
 impl Arguments {

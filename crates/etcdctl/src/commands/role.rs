@@ -76,26 +76,26 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
             let name = one(&words, "role add command requires role name as its argument")?.to_owned();
             let text = format!("Role {name} created");
             let request = AuthRoleAddRequest { name };
-            let answer = context.call_without_limit(&calls::ROLE_ADD, request).await?;
-            context.show(&Reply::AuthChanged { text, header: answer.header })
+            let response = context.call_without_limit(&calls::ROLE_ADD, request).await?;
+            context.show(&Reply::AuthChanged { text, header: response.header })
         }
         Command::Delete { words } => {
             let role = one(&words, "role delete command requires role name as its argument")?.to_owned();
             let text = format!("Role {role} deleted");
             let request = AuthRoleDeleteRequest { role };
-            let answer = context.call_without_limit(&calls::ROLE_DELETE, request).await?;
-            context.show(&Reply::AuthChanged { text, header: answer.header })
+            let response = context.call_without_limit(&calls::ROLE_DELETE, request).await?;
+            context.show(&Reply::AuthChanged { text, header: response.header })
         }
         Command::Get { words } => {
             let name = one(&words, "role get command requires role name as its argument")?.to_owned();
             let request = AuthRoleGetRequest { role: name.clone() };
-            let answer = context.call_without_limit(&calls::ROLE_GET, request).await?;
-            context.show(&Reply::Role { name, answer })
+            let response = context.call_without_limit(&calls::ROLE_GET, request).await?;
+            context.show(&Reply::Role { name, response })
         }
         Command::List { words } => {
             none(&words, "role list command requires no arguments")?;
-            let answer = context.call_without_limit(&calls::ROLES, AuthRoleListRequest {}).await?;
-            context.show(&Reply::Roles(answer))
+            let response = context.call_without_limit(&calls::ROLES, AuthRoleListRequest {}).await?;
+            context.show(&Reply::Roles(response))
         }
         Command::GrantPermission(keys) => grant(context, &keys).await,
         Command::RevokePermission(keys) => revoke(context, &keys).await,
@@ -115,8 +115,8 @@ async fn grant(context: &Context, keys: &Keys) -> Result<(), Failure> {
     let text = format!("Role {name} updated");
     let perm = Some(Permission { perm_type: perm_type as i32, key, range_end });
     let request = AuthRoleGrantPermissionRequest { name, perm };
-    let answer = context.call_without_limit(&calls::ROLE_GRANT_PERMISSION, request).await?;
-    context.show(&Reply::AuthChanged { text, header: answer.header })
+    let response = context.call_without_limit(&calls::ROLE_GRANT_PERMISSION, request).await?;
+    context.show(&Reply::AuthChanged { text, header: response.header })
 }
 
 async fn revoke(context: &Context, keys: &Keys) -> Result<(), Failure> {
@@ -135,8 +135,8 @@ async fn revoke(context: &Context, keys: &Keys) -> Result<(), Failure> {
         }
     };
     let request = AuthRoleRevokePermissionRequest { role, key, range_end };
-    let answer = context.call_without_limit(&calls::ROLE_REVOKE_PERMISSION, request).await?;
-    context.show(&Reply::AuthChanged { text, header: answer.header })
+    let response = context.call_without_limit(&calls::ROLE_REVOKE_PERMISSION, request).await?;
+    context.show(&Reply::AuthChanged { text, header: response.header })
 }
 
 impl Keys {

@@ -56,8 +56,8 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         let failure = part(&mut input, request)?;
         TxnRequest { compare, success, failure }
     };
-    let answer = client.call_without_limit(&calls::TXN, request).await?;
-    context.show(&Reply::Txn(answer))
+    let response = client.call_without_limit(&calls::TXN, request).await?;
+    context.show(&Reply::Txn(response))
 }
 
 /// Parses lines up to an empty one.

@@ -91,44 +91,44 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         Command::Add(arguments) => {
             let request = arguments.request()?;
             let text = format!("User {} created", request.name);
-            let answer = context.call_without_limit(&calls::USER_ADD, request).await?;
-            context.show(&Reply::AuthChanged { text, header: answer.header })
+            let response = context.call_without_limit(&calls::USER_ADD, request).await?;
+            context.show(&Reply::AuthChanged { text, header: response.header })
         }
         Command::Delete { words } => {
             let name = one(&words, "user delete command requires user name as its argument")?.to_owned();
             let text = format!("User {name} deleted");
             let request = AuthUserDeleteRequest { name };
-            let answer = context.call_without_limit(&calls::USER_DELETE, request).await?;
-            context.show(&Reply::AuthChanged { text, header: answer.header })
+            let response = context.call_without_limit(&calls::USER_DELETE, request).await?;
+            context.show(&Reply::AuthChanged { text, header: response.header })
         }
         Command::Get { words, detail } => get(context, &words, detail).await,
         Command::List { words } => {
             none(&words, "user list command requires no arguments")?;
-            let answer = context.call_without_limit(&calls::USERS, AuthUserListRequest {}).await?;
-            context.show(&Reply::Users(answer))
+            let response = context.call_without_limit(&calls::USERS, AuthUserListRequest {}).await?;
+            context.show(&Reply::Users(response))
         }
         Command::Passwd { words, interactive } => {
             let name = one(&words, "user passwd command requires user name as its argument")?.to_owned();
             let password = password(&name, interactive)?;
             let request = AuthUserChangePasswordRequest { name, password, hashed_password: String::new() };
-            let answer = context.call_without_limit(&calls::USER_CHANGE_PASSWORD, request).await?;
-            context.show(&Reply::AuthChanged { text: "Password updated".to_owned(), header: answer.header })
+            let response = context.call_without_limit(&calls::USER_CHANGE_PASSWORD, request).await?;
+            context.show(&Reply::AuthChanged { text: "Password updated".to_owned(), header: response.header })
         }
         Command::GrantRole { words } => {
             let text = "user grant command requires user name and role name as its argument";
             let [user, role] = two(words, text)?;
             let text = format!("Role {role} is granted to user {user}");
             let request = AuthUserGrantRoleRequest { user, role };
-            let answer = context.call_without_limit(&calls::USER_GRANT_ROLE, request).await?;
-            context.show(&Reply::AuthChanged { text, header: answer.header })
+            let response = context.call_without_limit(&calls::USER_GRANT_ROLE, request).await?;
+            context.show(&Reply::AuthChanged { text, header: response.header })
         }
         Command::RevokeRole { words } => {
             let text = "user revoke-role requires user name and role name as its argument";
             let [name, role] = two(words, text)?;
             let text = format!("Role {role} is revoked from user {name}");
             let request = AuthUserRevokeRoleRequest { name, role };
-            let answer = context.call_without_limit(&calls::USER_REVOKE_ROLE, request).await?;
-            context.show(&Reply::AuthChanged { text, header: answer.header })
+            let response = context.call_without_limit(&calls::USER_REVOKE_ROLE, request).await?;
+            context.show(&Reply::AuthChanged { text, header: response.header })
         }
     }
 }
@@ -137,16 +137,16 @@ async fn get(context: &Context, words: &[String], with_roles: bool) -> Result<()
     let name = one(words, "user get command requires user name as its argument")?.to_owned();
     let client = context.client().await?;
     let request = AuthUserGetRequest { name: name.clone() };
-    let answer = client.call_without_limit(&calls::USER_GET, request).await?;
+    let response = client.call_without_limit(&calls::USER_GET, request).await?;
     if !with_roles {
-        return context.show(&Reply::User { name, answer });
+        return context.show(&Reply::User { name, response });
     }
     screen::print_line(format_args!("User: {name}"))?;
-    for role in answer.roles {
+    for role in response.roles {
         screen::print_line("")?;
         let request = AuthRoleGetRequest { role: role.clone() };
-        let answer = client.call_without_limit(&calls::ROLE_GET, request).await?;
-        context.show(&Reply::Role { name: role, answer })?;
+        let response = client.call_without_limit(&calls::ROLE_GET, request).await?;
+        context.show(&Reply::Role { name: role, response })?;
     }
     Ok(())
 }

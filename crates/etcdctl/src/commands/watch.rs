@@ -135,19 +135,19 @@ impl Options {
 async fn show(context: &Context, update: WatchUpdate, command: &[OsString]) -> Result<bool, Failure> {
     match update {
         WatchUpdate::Closed => Ok(true),
-        WatchUpdate::Canceled(answer, reason) => {
+        WatchUpdate::Canceled(response, reason) => {
             screen::warn(format_args!("watch was canceled ({reason})"));
-            context.show(&Reply::Watch(answer))?;
+            context.show(&Reply::Watch(response))?;
             Ok(true)
         }
-        WatchUpdate::Response(answer) => {
-            let revision = revision(&answer);
-            if answer.events.is_empty() {
+        WatchUpdate::Response(response) => {
+            let revision = revision(&response);
+            if response.events.is_empty() {
                 screen::print_line(format_args!("progress notify: {revision}"))?;
             }
-            context.show(&Reply::Watch(answer.clone()))?;
+            context.show(&Reply::Watch(response.clone()))?;
             if !command.is_empty() {
-                for event in &answer.events {
+                for event in &response.events {
                     execute::run(command, revision, event).await?;
                 }
             }
@@ -156,8 +156,8 @@ async fn show(context: &Context, update: WatchUpdate, command: &[OsString]) -> R
     }
 }
 
-fn revision(answer: &WatchResponse) -> i64 {
-    answer.header.as_ref().map_or(0, |header| header.revision)
+fn revision(response: &WatchResponse) -> i64 {
+    response.header.as_ref().map_or(0, |header| header.revision)
 }
 
 #[cfg(test)]

@@ -19,57 +19,57 @@ use super::{Health, Reply};
 pub(super) fn print(reply: &Reply, hex: bool) -> Option<Vec<u8>> {
     let mut fields = Fields { page: Page::default(), hex };
     match reply {
-        Reply::Range { answer, .. } => fields.range(answer),
-        Reply::Put(answer) => fields.put(answer),
-        Reply::Delete(answer) => fields.delete(answer),
-        Reply::Txn(answer) => fields.txn(answer),
-        Reply::Watch(answer) => {
-            fields.header(answer.header.as_ref());
-            for event in &answer.events {
+        Reply::Range { response, .. } => fields.range(response),
+        Reply::Put(response) => fields.put(response),
+        Reply::Delete(response) => fields.delete(response),
+        Reply::Txn(response) => fields.txn(response),
+        Reply::Watch(response) => {
+            fields.header(response.header.as_ref());
+            for event in &response.events {
                 fields.page.field("Type", event_name(event.r#type));
                 event.prev_kv.iter().for_each(|kv| fields.pair("Prev", kv));
                 fields.pair("", &event.kv.clone().unwrap_or_default());
             }
         }
-        Reply::LeaseGranted(answer) => fields.lease(answer.header.as_ref(), answer.id, answer.ttl),
-        Reply::LeaseRenewed(answer) => fields.lease(answer.header.as_ref(), answer.id, answer.ttl),
-        Reply::LeaseTimeToLive { answer, .. } => {
-            fields.lease(answer.header.as_ref(), answer.id, answer.ttl);
-            fields.page.field("GrantedTTL", answer.granted_ttl);
-            answer.keys.iter().for_each(|key| fields.page.field("Key", quote(key)));
+        Reply::LeaseGranted(response) => fields.lease(response.header.as_ref(), response.id, response.ttl),
+        Reply::LeaseRenewed(response) => fields.lease(response.header.as_ref(), response.id, response.ttl),
+        Reply::LeaseTimeToLive { response, .. } => {
+            fields.lease(response.header.as_ref(), response.id, response.ttl);
+            fields.page.field("GrantedTTL", response.granted_ttl);
+            response.keys.iter().for_each(|key| fields.page.field("Key", quote(key)));
         }
-        Reply::Leases(answer) => {
-            fields.header(answer.header.as_ref());
-            answer.leases.iter().for_each(|lease| fields.lease_id("ID", lease.id));
+        Reply::Leases(response) => {
+            fields.header(response.header.as_ref());
+            response.leases.iter().for_each(|lease| fields.lease_id("ID", lease.id));
         }
-        Reply::Members(answer) => {
-            fields.header(answer.header.as_ref());
-            answer.members.iter().for_each(|member| fields.member(member));
+        Reply::Members(response) => {
+            fields.header(response.header.as_ref());
+            response.members.iter().for_each(|member| fields.member(member));
         }
         Reply::EndpointHealth(endpoints) => endpoints.iter().for_each(|endpoint| fields.health(endpoint)),
         Reply::EndpointStatus(endpoints) => {
-            endpoints.iter().for_each(|(endpoint, answer)| fields.status(endpoint, answer));
+            endpoints.iter().for_each(|(endpoint, response)| fields.status(endpoint, response));
         }
         Reply::EndpointHashes(endpoints) => {
-            endpoints.iter().for_each(|(endpoint, answer)| fields.hash(endpoint, answer));
+            endpoints.iter().for_each(|(endpoint, response)| fields.hash(endpoint, response));
         }
-        Reply::Alarms(answer) => fields.alarms(answer),
+        Reply::Alarms(response) => fields.alarms(response),
         Reply::LeaseRevoked { header, .. } | Reply::AuthChanged { header, .. } => {
             fields.header(header.as_ref());
         }
-        Reply::Role { answer, .. } => {
-            fields.header(answer.header.as_ref());
-            for permission in &answer.perm {
+        Reply::Role { response, .. } => {
+            fields.header(response.header.as_ref());
+            for permission in &response.perm {
                 let kind = Type::try_from(permission.perm_type).map_or("UNKNOWN", |kind| kind.as_str_name());
                 fields.page.field("PermType", format_args!(" {kind}"));
                 fields.page.field("Key", quote(&permission.key));
                 fields.page.field("RangeEnd", quote(&permission.range_end));
             }
         }
-        Reply::Roles(answer) => {
-            fields.header(answer.header.as_ref());
+        Reply::Roles(response) => {
+            fields.header(response.header.as_ref());
             let roles: String =
-                answer.roles.iter().map(|role| format!(" {}", quote(role.as_bytes()))).collect();
+                response.roles.iter().map(|role| format!(" {}", quote(role.as_bytes()))).collect();
             fields.page.line(format_args!("\"Roles\" :{roles}"));
         }
         Reply::MemberAdded(_)
@@ -125,33 +125,33 @@ impl Fields {
         self.lease_id(&format!("{prefix}Lease"), pair.lease);
     }
 
-    fn range(&mut self, answer: &RangeResponse) {
-        self.header(answer.header.as_ref());
-        answer.kvs.iter().for_each(|kv| self.pair("", kv));
-        self.page.field("More", answer.more);
-        self.page.field("Count", answer.count);
+    fn range(&mut self, response: &RangeResponse) {
+        self.header(response.header.as_ref());
+        response.kvs.iter().for_each(|kv| self.pair("", kv));
+        self.page.field("More", response.more);
+        self.page.field("Count", response.count);
     }
 
-    fn put(&mut self, answer: &PutResponse) {
-        self.header(answer.header.as_ref());
-        answer.prev_kv.iter().for_each(|kv| self.pair("Prev", kv));
+    fn put(&mut self, response: &PutResponse) {
+        self.header(response.header.as_ref());
+        response.prev_kv.iter().for_each(|kv| self.pair("Prev", kv));
     }
 
-    fn delete(&mut self, answer: &DeleteRangeResponse) {
-        self.header(answer.header.as_ref());
-        self.page.field("Deleted", answer.deleted);
-        answer.prev_kvs.iter().for_each(|kv| self.pair("Prev", kv));
+    fn delete(&mut self, response: &DeleteRangeResponse) {
+        self.header(response.header.as_ref());
+        self.page.field("Deleted", response.deleted);
+        response.prev_kvs.iter().for_each(|kv| self.pair("Prev", kv));
     }
 
-    fn txn(&mut self, answer: &TxnResponse) {
-        self.header(answer.header.as_ref());
-        self.page.field("Succeeded", answer.succeeded);
-        for response in &answer.responses {
+    fn txn(&mut self, reply: &TxnResponse) {
+        self.header(reply.header.as_ref());
+        self.page.field("Succeeded", reply.succeeded);
+        for response in &reply.responses {
             match &response.response {
-                Some(Response::ResponseRange(answer)) => self.range(answer),
-                Some(Response::ResponsePut(answer)) => self.put(answer),
-                Some(Response::ResponseDeleteRange(answer)) => self.delete(answer),
-                Some(Response::ResponseTxn(answer)) => self.txn(answer),
+                Some(Response::ResponseRange(reply)) => self.range(reply),
+                Some(Response::ResponsePut(reply)) => self.put(reply),
+                Some(Response::ResponseDeleteRange(reply)) => self.delete(reply),
+                Some(Response::ResponseTxn(reply)) => self.txn(reply),
                 None => self.page.field("Unknown", "\"<nil>\""),
             }
         }
@@ -174,38 +174,38 @@ impl Fields {
         self.page.line("");
     }
 
-    fn status(&mut self, endpoint: &str, answer: &StatusResponse) {
-        let downgrade = answer.downgrade_info.clone().unwrap_or_default();
-        self.header(answer.header.as_ref());
+    fn status(&mut self, endpoint: &str, response: &StatusResponse) {
+        let downgrade = response.downgrade_info.clone().unwrap_or_default();
+        self.header(response.header.as_ref());
         let mut field = |name: &str, value: &dyn fmt::Display| self.page.field(name, value);
-        field("Version", &quote(answer.version.as_bytes()));
-        field("StorageVersion", &quote(answer.storage_version.as_bytes()));
-        field("DBSize", &answer.db_size);
-        field("DBSizeInUse", &answer.db_size_in_use);
-        field("DBSizeQuota", &answer.db_size_quota);
-        field("Leader", &answer.leader);
-        field("IsLearner", &answer.is_learner);
-        field("RaftIndex", &answer.raft_index);
-        field("RaftTerm", &answer.raft_term);
-        field("RaftAppliedIndex", &answer.raft_applied_index);
-        field("Errors", &format_args!("[{}]", answer.errors.join(" ")));
+        field("Version", &quote(response.version.as_bytes()));
+        field("StorageVersion", &quote(response.storage_version.as_bytes()));
+        field("DBSize", &response.db_size);
+        field("DBSizeInUse", &response.db_size_in_use);
+        field("DBSizeQuota", &response.db_size_quota);
+        field("Leader", &response.leader);
+        field("IsLearner", &response.is_learner);
+        field("RaftIndex", &response.raft_index);
+        field("RaftTerm", &response.raft_term);
+        field("RaftAppliedIndex", &response.raft_applied_index);
+        field("Errors", &format_args!("[{}]", response.errors.join(" ")));
         field("Endpoint", &quote(endpoint.as_bytes()));
         field("DowngradeTargetVersion", &quote(downgrade.target_version.as_bytes()));
         field("DowngradeEnabled", &downgrade.enabled);
         self.page.line("");
     }
 
-    fn hash(&mut self, endpoint: &str, answer: &HashKvResponse) {
-        self.header(answer.header.as_ref());
+    fn hash(&mut self, endpoint: &str, response: &HashKvResponse) {
+        self.header(response.header.as_ref());
         self.page.field("Endpoint", quote(endpoint.as_bytes()));
-        self.page.field("Hash", answer.hash);
-        self.page.field("HashRevision", answer.hash_revision);
+        self.page.field("Hash", response.hash);
+        self.page.field("HashRevision", response.hash_revision);
         self.page.line("");
     }
 
-    fn alarms(&mut self, answer: &AlarmResponse) {
-        self.header(answer.header.as_ref());
-        for alarm in &answer.alarms {
+    fn alarms(&mut self, response: &AlarmResponse) {
+        self.header(response.header.as_ref());
+        for alarm in &response.alarms {
             self.id("MemberID", alarm.member_id);
             let kind = AlarmType::try_from(alarm.alarm).map_or("UNKNOWN", |kind| kind.as_str_name());
             self.page.field("AlarmType", kind);

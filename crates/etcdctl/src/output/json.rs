@@ -17,61 +17,65 @@ use message::{event, header, message};
 
 pub(super) fn print(reply: &Reply, hex: bool) -> Option<Vec<u8>> {
     let json = match reply {
-        Reply::MemberAdded(answer) if hex => Json::object([
-            ("header", hex_header(answer.header.as_ref())),
-            ("member", answer.member.as_ref().map_or(Json::Null, hex_member)),
-            ("members", Json::list(answer.members.iter().map(hex_member))),
+        Reply::MemberAdded(response) if hex => Json::object([
+            ("header", hex_header(response.header.as_ref())),
+            ("member", response.member.as_ref().map_or(Json::Null, hex_member)),
+            ("members", Json::list(response.members.iter().map(hex_member))),
         ]),
-        Reply::MemberChanged { answer, .. } | Reply::Members(answer) if hex => Json::object([
-            ("header", hex_header(answer.header.as_ref())),
-            ("members", Json::list(answer.members.iter().map(hex_member))),
+        Reply::MemberChanged { response, .. } | Reply::Members(response) if hex => Json::object([
+            ("header", hex_header(response.header.as_ref())),
+            ("members", Json::list(response.members.iter().map(hex_member))),
         ]),
-        Reply::Watch(answer) => Json::object([
-            ("Header", Json::Object(header(answer.header.as_ref()))),
-            ("Events", Json::list_or_null(answer.events.iter().map(event))),
-            ("CompactRevision", Json::number(answer.compact_revision)),
-            ("Canceled", Json::Bool(answer.canceled)),
-            ("Created", Json::Bool(answer.created)),
-            ("CancelReason", Json::text(&answer.cancel_reason)),
+        Reply::Watch(response) => Json::object([
+            ("Header", Json::Object(header(response.header.as_ref()))),
+            ("Events", Json::list_or_null(response.events.iter().map(event))),
+            ("CompactRevision", Json::number(response.compact_revision)),
+            ("Canceled", Json::Bool(response.canceled)),
+            ("Created", Json::Bool(response.created)),
+            ("CancelReason", Json::text(&response.cancel_reason)),
         ]),
-        Reply::LeaseGranted(answer) => beside_header(
-            answer.header.as_ref(),
+        Reply::LeaseGranted(response) => beside_header(
+            response.header.as_ref(),
             [
-                ("ID", Json::number(answer.id)),
-                ("TTL", Json::number(answer.ttl)),
-                ("Error", Json::text(&answer.error)),
+                ("ID", Json::number(response.id)),
+                ("TTL", Json::number(response.ttl)),
+                ("Error", Json::text(&response.error)),
             ],
         ),
-        Reply::LeaseRenewed(answer) => beside_header(
-            answer.header.as_ref(),
-            [("ID", Json::number(answer.id)), ("TTL", Json::number(answer.ttl))],
+        Reply::LeaseRenewed(response) => beside_header(
+            response.header.as_ref(),
+            [("ID", Json::number(response.id)), ("TTL", Json::number(response.ttl))],
         ),
-        Reply::LeaseTimeToLive { answer, .. } => beside_header(
-            answer.header.as_ref(),
+        Reply::LeaseTimeToLive { response, .. } => beside_header(
+            response.header.as_ref(),
             [
-                ("id", Json::number(answer.id)),
-                ("ttl", Json::number(answer.ttl)),
-                ("granted-ttl", Json::number(answer.granted_ttl)),
-                ("keys", Json::list_or_null(answer.keys.iter().map(|key| Json::bytes(key)))),
+                ("id", Json::number(response.id)),
+                ("ttl", Json::number(response.ttl)),
+                ("granted-ttl", Json::number(response.granted_ttl)),
+                ("keys", Json::list_or_null(response.keys.iter().map(|key| Json::bytes(key)))),
             ],
         ),
-        Reply::Leases(answer) => {
-            let leases = answer.leases.iter().map(|lease| Json::object([("id", Json::number(lease.id))]));
-            beside_header(answer.header.as_ref(), [("leases", Json::list(leases))])
+        Reply::Leases(response) => {
+            let leases = response.leases.iter().map(|lease| Json::object([("id", Json::number(lease.id))]));
+            beside_header(response.header.as_ref(), [("leases", Json::list(leases))])
         }
         Reply::EndpointHealth(endpoints) => Json::list_or_null(endpoints.iter().map(health)),
-        Reply::EndpointStatus(endpoints) => Json::list_or_null(endpoints.iter().map(|(endpoint, answer)| {
-            Json::object([
-                ("Endpoint", Json::text(endpoint)),
-                ("Status", message(calls::STATUS.path, answer)),
-            ])
-        })),
-        Reply::EndpointHashes(endpoints) => Json::list_or_null(endpoints.iter().map(|(endpoint, answer)| {
-            Json::object([
-                ("Endpoint", Json::text(endpoint)),
-                ("HashKV", message(calls::HASH_KV.path, answer)),
-            ])
-        })),
+        Reply::EndpointStatus(endpoints) => {
+            Json::list_or_null(endpoints.iter().map(|(endpoint, response)| {
+                Json::object([
+                    ("Endpoint", Json::text(endpoint)),
+                    ("Status", message(calls::STATUS.path, response)),
+                ])
+            }))
+        }
+        Reply::EndpointHashes(endpoints) => {
+            Json::list_or_null(endpoints.iter().map(|(endpoint, response)| {
+                Json::object([
+                    ("Endpoint", Json::text(endpoint)),
+                    ("HashKV", message(calls::HASH_KV.path, response)),
+                ])
+            }))
+        }
         as_it_came => {
             let (path, bytes) = as_it_came.message()?;
             message::decode(path, bytes)

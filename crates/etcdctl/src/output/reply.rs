@@ -11,7 +11,7 @@ pub enum Reply {
     /// Keys and values.
     Range {
         /// The response.
-        answer: RangeResponse,
+        response: RangeResponse,
         /// Whether the simple format omits the keys.
         values_only: bool,
     },
@@ -37,7 +37,7 @@ pub enum Reply {
     /// The remaining time of a lease.
     LeaseTimeToLive {
         /// The response.
-        answer: LeaseTimeToLiveResponse,
+        response: LeaseTimeToLiveResponse,
         /// Whether the keys were requested.
         with_keys: bool,
     },
@@ -52,7 +52,7 @@ pub enum Reply {
         /// The member id.
         id: u64,
         /// Header and members. The responses to all changes have the same fields.
-        answer: MemberListResponse,
+        response: MemberListResponse,
     },
     /// All members.
     Members(MemberListResponse),
@@ -69,14 +69,14 @@ pub enum Reply {
         /// The id of the new leader.
         to: u64,
         /// The response.
-        answer: MoveLeaderResponse,
+        response: MoveLeaderResponse,
     },
     /// A downgrade was validated, enabled or cancelled.
     Downgrade {
         /// `validate`, `enable` or `cancel`.
         action: &'static str,
         /// The response.
-        answer: DowngradeResponse,
+        response: DowngradeResponse,
     },
     /// Alarms.
     Alarms(AlarmResponse),
@@ -94,7 +94,7 @@ pub enum Reply {
         /// The name of the user.
         name: String,
         /// The response.
-        answer: AuthUserGetResponse,
+        response: AuthUserGetResponse,
     },
     /// All users.
     Users(AuthUserListResponse),
@@ -103,7 +103,7 @@ pub enum Reply {
         /// The name of the role.
         name: String,
         /// The response.
-        answer: AuthRoleGetResponse,
+        response: AuthRoleGetResponse,
     },
     /// All roles.
     Roles(AuthRoleListResponse),
@@ -124,28 +124,28 @@ impl Reply {
     /// Returns path and bytes of the response, if etcdctl prints it unchanged.
     pub(super) fn message(&self) -> Option<(&'static str, Vec<u8>)> {
         Some(match self {
-            Self::Range { answer, .. } => (calls::RANGE.path, answer.encode_to_vec()),
-            Self::Put(answer) => (calls::PUT.path, answer.encode_to_vec()),
-            Self::Delete(answer) => (calls::DELETE.path, answer.encode_to_vec()),
-            Self::Txn(answer) => (calls::TXN.path, answer.encode_to_vec()),
-            Self::MemberAdded(answer) => (calls::MEMBER_ADD.path, answer.encode_to_vec()),
-            Self::MemberChanged { answer, .. } | Self::Members(answer) => {
-                (calls::MEMBERS.path, answer.encode_to_vec())
+            Self::Range { response, .. } => (calls::RANGE.path, response.encode_to_vec()),
+            Self::Put(response) => (calls::PUT.path, response.encode_to_vec()),
+            Self::Delete(response) => (calls::DELETE.path, response.encode_to_vec()),
+            Self::Txn(response) => (calls::TXN.path, response.encode_to_vec()),
+            Self::MemberAdded(response) => (calls::MEMBER_ADD.path, response.encode_to_vec()),
+            Self::MemberChanged { response, .. } | Self::Members(response) => {
+                (calls::MEMBERS.path, response.encode_to_vec())
             }
-            Self::LeaderMoved { answer, .. } => (calls::MOVE_LEADER.path, answer.encode_to_vec()),
-            Self::Downgrade { answer, .. } => (calls::DOWNGRADE.path, answer.encode_to_vec()),
-            Self::Alarms(answer) => (calls::ALARM.path, answer.encode_to_vec()),
-            Self::AuthStatus(answer) => (calls::AUTH_STATUS.path, answer.encode_to_vec()),
+            Self::LeaderMoved { response, .. } => (calls::MOVE_LEADER.path, response.encode_to_vec()),
+            Self::Downgrade { response, .. } => (calls::DOWNGRADE.path, response.encode_to_vec()),
+            Self::Alarms(response) => (calls::ALARM.path, response.encode_to_vec()),
+            Self::AuthStatus(response) => (calls::AUTH_STATUS.path, response.encode_to_vec()),
             Self::LeaseRevoked { header, .. } => {
                 (calls::LEASE_REVOKE.path, LeaseRevokeResponse { header: *header }.encode_to_vec())
             }
             Self::AuthChanged { header, .. } => {
                 (calls::ROLE_ADD.path, AuthRoleAddResponse { header: *header }.encode_to_vec())
             }
-            Self::User { answer, .. } => (calls::USER_GET.path, answer.encode_to_vec()),
-            Self::Users(answer) => (calls::USERS.path, answer.encode_to_vec()),
-            Self::Role { answer, .. } => (calls::ROLE_GET.path, answer.encode_to_vec()),
-            Self::Roles(answer) => (calls::ROLES.path, answer.encode_to_vec()),
+            Self::User { response, .. } => (calls::USER_GET.path, response.encode_to_vec()),
+            Self::Users(response) => (calls::USERS.path, response.encode_to_vec()),
+            Self::Role { response, .. } => (calls::ROLE_GET.path, response.encode_to_vec()),
+            Self::Roles(response) => (calls::ROLES.path, response.encode_to_vec()),
             Self::Watch(_)
             | Self::LeaseGranted(_)
             | Self::LeaseRenewed(_)

@@ -17,11 +17,11 @@ use crate::keys::prefix_end;
 pub(super) fn print(reply: &Reply, hex: bool) -> Vec<u8> {
     let mut page = Page::default();
     match reply {
-        Reply::Range { answer, values_only } => range(&mut page, answer, *values_only, hex),
-        Reply::Put(answer) => put(&mut page, answer, hex),
-        Reply::Delete(answer) => delete(&mut page, answer, hex),
-        Reply::Txn(answer) => txn(&mut page, answer, hex),
-        Reply::Watch(answer) => watch(&mut page, answer, hex),
+        Reply::Range { response, values_only } => range(&mut page, response, *values_only, hex),
+        Reply::Put(response) => put(&mut page, response, hex),
+        Reply::Delete(response) => delete(&mut page, response, hex),
+        Reply::Txn(response) => txn(&mut page, response, hex),
+        Reply::Watch(response) => watch(&mut page, response, hex),
         Reply::LeaseGranted(lease) => {
             page.line(format_args!("lease {:016x} granted with TTL({}s)", lease.id, lease.ttl));
         }
@@ -29,19 +29,19 @@ pub(super) fn print(reply: &Reply, hex: bool) -> Vec<u8> {
         Reply::LeaseRenewed(lease) => {
             page.line(format_args!("lease {:016x} keepalived with TTL({})", lease.id, lease.ttl));
         }
-        Reply::LeaseTimeToLive { answer, with_keys } => time_to_live(&mut page, answer, *with_keys),
-        Reply::Leases(answer) => {
-            page.line(format_args!("found {} leases", answer.leases.len()));
-            answer.leases.iter().for_each(|lease| page.line(format_args!("{:016x}", lease.id)));
+        Reply::LeaseTimeToLive { response, with_keys } => time_to_live(&mut page, response, *with_keys),
+        Reply::Leases(response) => {
+            page.line(format_args!("found {} leases", response.leases.len()));
+            response.leases.iter().for_each(|lease| page.line(format_args!("{:016x}", lease.id)));
         }
-        Reply::MemberAdded(answer) => {
-            let member = answer.member.clone().unwrap_or_default();
+        Reply::MemberAdded(response) => {
+            let member = response.member.clone().unwrap_or_default();
             let role = if member.is_learner { " as learner " } else { " " };
-            let cluster = answer.header.unwrap_or_default().cluster_id;
+            let cluster = response.header.unwrap_or_default().cluster_id;
             page.line(format_args!("Member {:16x} added{role}to cluster {cluster:16x}", member.id));
         }
-        Reply::MemberChanged { what, id, answer } => {
-            let cluster = answer.header.unwrap_or_default().cluster_id;
+        Reply::MemberChanged { what, id, response } => {
+            let cluster = response.header.unwrap_or_default().cluster_id;
             page.line(format_args!("Member {id:16x} {what} cluster {cluster:16x}"));
         }
         Reply::Members(_) | Reply::EndpointStatus(_) | Reply::EndpointHashes(_) => {
@@ -51,23 +51,23 @@ pub(super) fn print(reply: &Reply, hex: bool) -> Vec<u8> {
         Reply::LeaderMoved { from, to, .. } => {
             page.line(format_args!("Leadership transferred from {from:x} to {to:x}"));
         }
-        Reply::Downgrade { action, answer } => {
-            page.line(format_args!("Downgrade {action} success, cluster version {}", answer.version));
+        Reply::Downgrade { action, response } => {
+            page.line(format_args!("Downgrade {action} success, cluster version {}", response.version));
         }
-        Reply::Alarms(answer) => alarms(&mut page, answer),
-        Reply::AuthStatus(answer) => {
-            page.line(format_args!("Authentication Status: {}", answer.enabled));
-            page.line(format_args!("AuthRevision: {}", answer.auth_revision));
+        Reply::Alarms(response) => alarms(&mut page, response),
+        Reply::AuthStatus(response) => {
+            page.line(format_args!("Authentication Status: {}", response.enabled));
+            page.line(format_args!("AuthRevision: {}", response.auth_revision));
         }
         Reply::AuthChanged { text, .. } => page.line(text),
-        Reply::User { name, answer } => {
+        Reply::User { name, response } => {
             page.line(format_args!("User: {name}"));
-            let roles: String = answer.roles.iter().map(|role| format!(" {role}")).collect();
+            let roles: String = response.roles.iter().map(|role| format!(" {role}")).collect();
             page.line(format_args!("Roles:{roles}"));
         }
-        Reply::Users(answer) => answer.users.iter().for_each(|user| page.line(user)),
-        Reply::Role { name, answer } => role(&mut page, name, answer),
-        Reply::Roles(answer) => answer.roles.iter().for_each(|role| page.line(role)),
+        Reply::Users(response) => response.users.iter().for_each(|user| page.line(user)),
+        Reply::Role { name, response } => role(&mut page, name, response),
+        Reply::Roles(response) => response.roles.iter().for_each(|role| page.line(role)),
     }
     page.into_bytes()
 }
@@ -79,37 +79,37 @@ fn pair(page: &mut Page, pair: &KeyValue, values_only: bool, hex: bool) {
     page.bytes(&pair.value, hex);
 }
 
-fn range(page: &mut Page, answer: &RangeResponse, values_only: bool, hex: bool) {
-    answer.kvs.iter().for_each(|kv| pair(page, kv, values_only, hex));
+fn range(page: &mut Page, response: &RangeResponse, values_only: bool, hex: bool) {
+    response.kvs.iter().for_each(|kv| pair(page, kv, values_only, hex));
 }
 
-fn put(page: &mut Page, answer: &PutResponse, hex: bool) {
+fn put(page: &mut Page, response: &PutResponse, hex: bool) {
     page.line("OK");
-    answer.prev_kv.iter().for_each(|kv| pair(page, kv, false, hex));
+    response.prev_kv.iter().for_each(|kv| pair(page, kv, false, hex));
 }
 
-fn delete(page: &mut Page, answer: &DeleteRangeResponse, hex: bool) {
-    page.line(answer.deleted);
-    answer.prev_kvs.iter().for_each(|kv| pair(page, kv, false, hex));
+fn delete(page: &mut Page, response: &DeleteRangeResponse, hex: bool) {
+    page.line(response.deleted);
+    response.prev_kvs.iter().for_each(|kv| pair(page, kv, false, hex));
 }
 
-fn txn(page: &mut Page, answer: &TxnResponse, hex: bool) {
-    page.line(if answer.succeeded { "SUCCESS" } else { "FAILURE" });
-    for response in &answer.responses {
+fn txn(page: &mut Page, reply: &TxnResponse, hex: bool) {
+    page.line(if reply.succeeded { "SUCCESS" } else { "FAILURE" });
+    for response in &reply.responses {
         page.line("");
         match &response.response {
-            Some(Response::ResponseRange(answer)) => range(page, answer, false, hex),
-            Some(Response::ResponsePut(answer)) => put(page, answer, hex),
-            Some(Response::ResponseDeleteRange(answer)) => delete(page, answer, hex),
+            Some(Response::ResponseRange(reply)) => range(page, reply, false, hex),
+            Some(Response::ResponsePut(reply)) => put(page, reply, hex),
+            Some(Response::ResponseDeleteRange(reply)) => delete(page, reply, hex),
             // etcdctl cannot send nested transactions.
-            Some(Response::ResponseTxn(answer)) => txn(page, answer, hex),
+            Some(Response::ResponseTxn(reply)) => txn(page, reply, hex),
             None => page.line("unexpected response"),
         }
     }
 }
 
-fn watch(page: &mut Page, answer: &WatchResponse, hex: bool) {
-    for event in &answer.events {
+fn watch(page: &mut Page, response: &WatchResponse, hex: bool) {
+    for event in &response.events {
         page.line(event_name(event.r#type));
         event.prev_kv.iter().chain(&event.kv).for_each(|kv| pair(page, kv, false, hex));
     }
@@ -120,8 +120,8 @@ pub(crate) fn event_name(number: i32) -> &'static str {
     EventType::try_from(number).map_or("UNKNOWN", |kind| kind.as_str_name())
 }
 
-fn time_to_live(page: &mut Page, answer: &LeaseTimeToLiveResponse, with_keys: bool) {
-    let LeaseTimeToLiveResponse { id, ttl, granted_ttl, keys, .. } = answer;
+fn time_to_live(page: &mut Page, response: &LeaseTimeToLiveResponse, with_keys: bool) {
+    let LeaseTimeToLiveResponse { id, ttl, granted_ttl, keys, .. } = response;
     if *granted_ttl == 0 && *ttl == -1 {
         return page.line(format_args!("lease {id:016x} already expired"));
     }
@@ -139,23 +139,23 @@ fn health(page: &mut Page, Health { endpoint, took, error }: &Health) {
 
 /// Prints alarms like etcdctl 3.4 to 3.6, with a space at the end. etcdctl 3.7 randomly prints one or two
 /// spaces.
-fn alarms(page: &mut Page, answer: &AlarmResponse) {
-    for alarm in &answer.alarms {
+fn alarms(page: &mut Page, response: &AlarmResponse) {
+    for alarm in &response.alarms {
         let kind = AlarmType::try_from(alarm.alarm).map_or("UNKNOWN", |kind| kind.as_str_name());
         page.line(format_args!("memberID:{} alarm:{kind} ", alarm.member_id));
     }
 }
 
-fn role(page: &mut Page, name: &str, answer: &AuthRoleGetResponse) {
+fn role(page: &mut Page, name: &str, response: &AuthRoleGetResponse) {
     page.line(format_args!("Role {name}"));
-    let has_all = name == "root" && answer.perm.is_empty();
+    let has_all = name == "root" && response.perm.is_empty();
     for (title, kind) in [("KV Read:", Type::Read), ("KV Write:", Type::Write)] {
         page.line(title);
         if has_all {
             page.line("\t[, <open ended>");
         }
         let allows = |perm: &&Permission| [kind as i32, Type::Readwrite as i32].contains(&perm.perm_type);
-        answer.perm.iter().filter(allows).for_each(|perm| permission(page, perm));
+        response.perm.iter().filter(allows).for_each(|perm| permission(page, perm));
     }
 }
 

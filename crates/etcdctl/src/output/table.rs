@@ -42,7 +42,7 @@ pub(super) fn print(reply: &Reply) -> Option<Vec<u8>> {
 /// Returns the cells of a table. The format `simple` also uses them.
 pub(super) fn rows(reply: &Reply) -> Vec<Vec<String>> {
     match reply {
-        Reply::Members(answer) => {
+        Reply::Members(response) => {
             let row = |member: &etcd_proto::etcdserverpb::Member| {
                 vec![
                     format!("{:x}", member.id),
@@ -53,7 +53,7 @@ pub(super) fn rows(reply: &Reply) -> Vec<Vec<String>> {
                     member.is_learner.to_string(),
                 ]
             };
-            answer.members.iter().map(row).collect()
+            response.members.iter().map(row).collect()
         }
         Reply::EndpointHealth(endpoints) => {
             let row = |health: &super::Health| {
@@ -63,11 +63,11 @@ pub(super) fn rows(reply: &Reply) -> Vec<Vec<String>> {
             endpoints.iter().map(row).collect()
         }
         Reply::EndpointStatus(endpoints) => {
-            endpoints.iter().map(|(endpoint, answer)| status(endpoint, answer)).collect()
+            endpoints.iter().map(|(endpoint, response)| status(endpoint, response)).collect()
         }
         Reply::EndpointHashes(endpoints) => {
-            let row = |(endpoint, answer): &(String, etcd_proto::etcdserverpb::HashKvResponse)| {
-                vec![endpoint.clone(), answer.hash.to_string(), answer.hash_revision.to_string()]
+            let row = |(endpoint, response): &(String, etcd_proto::etcdserverpb::HashKvResponse)| {
+                vec![endpoint.clone(), response.hash.to_string(), response.hash_revision.to_string()]
             };
             endpoints.iter().map(row).collect()
         }
@@ -75,26 +75,26 @@ pub(super) fn rows(reply: &Reply) -> Vec<Vec<String>> {
     }
 }
 
-fn status(endpoint: &str, answer: &StatusResponse) -> Vec<String> {
-    let member = answer.header.unwrap_or_default().member_id;
-    let downgrade = answer.downgrade_info.clone().unwrap_or_default();
+fn status(endpoint: &str, response: &StatusResponse) -> Vec<String> {
+    let member = response.header.unwrap_or_default().member_id;
+    let downgrade = response.downgrade_info.clone().unwrap_or_default();
     let size = |bytes: i64| go::size(u64::try_from(bytes).unwrap_or_default());
-    let used = (answer.db_size_in_use * 100).checked_div(answer.db_size).unwrap_or(100);
+    let used = (response.db_size_in_use * 100).checked_div(response.db_size).unwrap_or(100);
     vec![
         endpoint.to_owned(),
         format!("{member:x}"),
-        answer.version.clone(),
-        answer.storage_version.clone(),
-        size(answer.db_size),
-        size(answer.db_size_in_use),
+        response.version.clone(),
+        response.storage_version.clone(),
+        size(response.db_size),
+        size(response.db_size_in_use),
         format!("{}%", 100 - used),
-        size(answer.db_size_quota),
-        (answer.leader == member).to_string(),
-        answer.is_learner.to_string(),
-        answer.raft_term.to_string(),
-        answer.raft_index.to_string(),
-        answer.raft_applied_index.to_string(),
-        answer.errors.join(", "),
+        size(response.db_size_quota),
+        (response.leader == member).to_string(),
+        response.is_learner.to_string(),
+        response.raft_term.to_string(),
+        response.raft_index.to_string(),
+        response.raft_applied_index.to_string(),
+        response.errors.join(", "),
         downgrade.target_version,
         downgrade.enabled.to_string(),
     ]

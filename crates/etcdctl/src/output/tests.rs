@@ -33,8 +33,8 @@ fn check(reply: &Reply, simple: &str, fields: Option<&str>, json: &str) {
 
 #[test]
 fn keys() {
-    let answer = RangeResponse { header: HEADER, kvs: vec![kv("a", "<1>")], more: true, count: 2 };
-    let reply = Reply::Range { answer: answer.clone(), values_only: false };
+    let response = RangeResponse { header: HEADER, kvs: vec![kv("a", "<1>")], more: true, count: 2 };
+    let reply = Reply::Range { response: response.clone(), values_only: false };
     let pair = "\"Key\" : \"a\"\n\"CreateRevision\" : 2\n\"ModRevision\" : 7\n\"Version\" : 3\n\"Value\" : \"<1>\"\n\
                 \"Lease\" : 123\n";
     check(
@@ -44,7 +44,7 @@ fn keys() {
         r#"{"header":{"cluster_id":193,"member_id":161,"revision":7,"raft_term":2},"kvs":[{"key":"YQ==","create_revision":2,"mod_revision":7,"version":3,"value":"PDE+","lease":123}],"more":true,"count":2}"#,
     );
     assert_eq!(shown(&reply, Format::Simple, true), "\\x61\n\\x3c\\x31\\x3e\n");
-    assert_eq!(shown(&Reply::Range { answer, values_only: true }, Format::Simple, false), "<1>\n");
+    assert_eq!(shown(&Reply::Range { response, values_only: true }, Format::Simple, false), "<1>\n");
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn leases() {
         Some(&format!("{FIELDS}\"ID\" : 123\n\"TTL\" : 60\n")),
         r#"{"cluster_id":193,"member_id":161,"revision":7,"raft_term":2,"ID":123,"TTL":60,"Error":""}"#,
     );
-    let answer = LeaseTimeToLiveResponse {
+    let response = LeaseTimeToLiveResponse {
         header: HEADER,
         id: 0x7b,
         ttl: 9,
@@ -98,15 +98,15 @@ fn leases() {
         keys: vec!["a".into(), "b".into()],
     };
     check(
-        &Reply::LeaseTimeToLive { answer: answer.clone(), with_keys: true },
+        &Reply::LeaseTimeToLive { response: response.clone(), with_keys: true },
         "lease 000000000000007b granted with TTL(60s), remaining(9s), attached keys([a b])\n",
         Some(&format!(
             "{FIELDS}\"ID\" : 123\n\"TTL\" : 9\n\"GrantedTTL\" : 60\n\"Key\" : \"a\"\n\"Key\" : \"b\"\n"
         )),
         r#"{"cluster_id":193,"member_id":161,"revision":7,"raft_term":2,"id":123,"ttl":9,"granted-ttl":60,"keys":["YQ==","Yg=="]}"#,
     );
-    let gone = LeaseTimeToLiveResponse { ttl: -1, granted_ttl: 0, keys: Vec::new(), ..answer };
-    let reply = Reply::LeaseTimeToLive { answer: gone, with_keys: false };
+    let gone = LeaseTimeToLiveResponse { ttl: -1, granted_ttl: 0, keys: Vec::new(), ..response };
+    let reply = Reply::LeaseTimeToLive { response: gone, with_keys: false };
     assert_eq!(shown(&reply, Format::Simple, false), "lease 000000000000007b already expired\n");
     check(
         &Reply::Leases(LeaseLeasesResponse { header: HEADER, leases: Vec::new() }),
@@ -228,13 +228,13 @@ fn alarms_users_and_roles() {
         permission(1, "q", "\0"),
         permission(1, "b", "z"),
     ];
-    let answer = AuthRoleGetResponse { header: None, perm };
-    let reply = Reply::Role { name: "r".to_owned(), answer };
+    let response = AuthRoleGetResponse { header: None, perm };
+    let reply = Reply::Role { name: "r".to_owned(), response };
     assert_eq!(
         shown(&reply, Format::Simple, false),
         "Role r\nKV Read:\n\ta\n\t[p/, p0) (prefix p/)\nKV Write:\n\t[p/, p0) (prefix p/)\n\t[q, <open ended>\n\t[b, z)\n"
     );
-    let reply = Reply::Role { name: "root".to_owned(), answer: AuthRoleGetResponse::default() };
+    let reply = Reply::Role { name: "root".to_owned(), response: AuthRoleGetResponse::default() };
     assert_eq!(
         shown(&reply, Format::Simple, false),
         "Role root\nKV Read:\n\t[, <open ended>\nKV Write:\n\t[, <open ended>\n"
@@ -257,8 +257,8 @@ fn unsupported_replies_are_errors() {
 fn protobuf_prints_the_response_unchanged() {
     use etcd_proto::prost::Message as _;
 
-    let answer = RangeResponse { header: HEADER, kvs: vec![kv("a", "1")], more: false, count: 1 };
-    let reply = Reply::Range { answer: answer.clone(), values_only: false };
+    let response = RangeResponse { header: HEADER, kvs: vec![kv("a", "1")], more: false, count: 1 };
+    let reply = Reply::Range { response: response.clone(), values_only: false };
     let bytes = Printer { format: Format::Protobuf, hex: false }.print(&reply).unwrap();
-    assert_eq!(RangeResponse::decode(bytes.as_slice()), Ok(answer));
+    assert_eq!(RangeResponse::decode(bytes.as_slice()), Ok(response));
 }

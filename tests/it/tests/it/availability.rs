@@ -41,8 +41,8 @@ pub(crate) fn put_until_it_works(runtime: &Runtime, url: &str, key: &str) {
 
 pub(crate) fn read(runtime: &Runtime, url: &str, key: &str) -> Option<Vec<u8>> {
     runtime.block_on(async {
-        let answer = connect(url).await.get(key, None).await.unwrap();
-        answer.kvs().first().map(|kv| kv.value().to_vec())
+        let response = connect(url).await.get(key, None).await.unwrap();
+        response.kvs().first().map(|kv| kv.value().to_vec())
     })
 }
 

@@ -31,8 +31,8 @@ fn assert_caught_up(cluster: &mut TestCluster, runtime: &Runtime, away: usize) {
     cluster.equal_hashes(runtime);
     runtime.block_on(async {
         let mut client = connect(&cluster.client_urls()[away]).await;
-        let answer = client.get("last", Some(GetOptions::new().with_serializable())).await.unwrap();
-        assert_eq!(answer.kvs()[0].value(), b"1");
+        let response = client.get("last", Some(GetOptions::new().with_serializable())).await.unwrap();
+        assert_eq!(response.kvs()[0].value(), b"1");
         let all = GetOptions::new().with_prefix().with_count_only().with_serializable();
         assert_eq!(client.get("missed/", Some(all)).await.unwrap().count(), 1100);
     });
@@ -105,8 +105,8 @@ fn an_idle_follower_that_restarts_serves_linearizable_reads() {
         cluster.wait_for_health(follower).unwrap();
         runtime.block_on(async {
             let mut client = connect(&cluster.client_urls()[follower]).await;
-            let answer = client.get("k/0", None).await.unwrap();
-            assert_eq!(answer.kvs()[0].value(), b"v");
+            let response = client.get("k/0", None).await.unwrap();
+            assert_eq!(response.kvs()[0].value(), b"v");
         });
     }
     assert_eq!(

@@ -12,16 +12,16 @@ use crate::tls::material::{self, Material};
 /// Returns the exit code, and the severity, the subject and the text of each problem. The machine of the tests can be slow at
 /// times, which is not a problem here.
 fn explain(ctl: &Ctl, more: &[&str]) -> (Option<i32>, Vec<String>) {
-    let answer = ctl.run(&[&["explain", "--write-out=json"], more].concat());
+    let response = ctl.run(&[&["explain", "--write-out=json"], more].concat());
     let problems: Value =
-        serde_json::from_str(&answer.stdout).unwrap_or_else(|error| panic!("{error}: {answer:?}"));
+        serde_json::from_str(&response.stdout).unwrap_or_else(|error| panic!("{error}: {response:?}"));
     let text = |problem: &Value| {
         let [severity, subject, text] =
             ["severity", "subject", "problem"].map(|field| problem[field].as_str().unwrap().to_owned());
         format!("{severity}: {subject} {text}")
     };
     let problems = problems.as_array().unwrap().iter().map(text);
-    (answer.code, problems.filter(|text| !text.contains("was sometimes slow")).collect())
+    (response.code, problems.filter(|text| !text.contains("was sometimes slow")).collect())
 }
 
 /// Waits until there is exactly one problem, with this text.
@@ -48,8 +48,8 @@ fn lost_members_and_alarms_are_named() {
 
     let add = ["member", "add", "late", "--peer-urls=http://127.0.0.1:1", "--learner", "--write-out=json"];
     let added = wait_until("members that are connected long enough", DEADLINE, || {
-        let answer = ctl.run(&add);
-        serde_json::from_str::<Value>(&answer.stdout).map_err(|_| answer.stderr)
+        let response = ctl.run(&add);
+        serde_json::from_str::<Value>(&response.stdout).map_err(|_| response.stderr)
     });
     let added = added.unwrap_or_else(|error| panic!("{error}"));
     expect(&ctl, 1, "was added as http://127.0.0.1:1 and has never started");

@@ -102,8 +102,8 @@ fn a_leader_that_has_slept_returns_no_old_value() {
         cluster.resume(leader).unwrap();
         for read in reads {
             // It may refuse a read, but not return an old state.
-            if let Ok(answer) = runtime.block_on(read).unwrap() {
-                assert_eq!(answer.count(), 1, "an old state in round {round}");
+            if let Ok(response) = runtime.block_on(read).unwrap() {
+                assert_eq!(response.count(), 1, "an old state in round {round}");
             }
         }
     }

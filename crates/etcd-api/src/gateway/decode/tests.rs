@@ -7,13 +7,13 @@ use etcd_proto::prost::Message;
 use etcd_proto::schema::{self, METHODS};
 use proptest::prelude::*;
 
-use super::{Mistake, message};
+use super::{SyntaxError, message};
 
 fn request(path: &str) -> &'static schema::Message {
     METHODS.iter().find(|method| method.path == path).expect("a method of etcd").request
 }
 
-fn read<M: Message + Default>(path: &str, json: &str) -> Result<M, Mistake> {
+fn read<M: Message + Default>(path: &str, json: &str) -> Result<M, SyntaxError> {
     super::scan::check(json.as_bytes())?;
     let mut wire = Vec::new();
     message(request(path), json.as_bytes(), &mut wire)?;
@@ -95,7 +95,7 @@ fn errors_have_the_texts_of_etcd() {
         ),
     ] {
         let found = read::<RangeRequest>("/etcdserverpb.KV/Range", json);
-        assert_eq!(found, Err(Mistake(format!("proto: {expected}"))), "{json}");
+        assert_eq!(found, Err(SyntaxError(format!("proto: {expected}"))), "{json}");
     }
 }
 
@@ -103,7 +103,7 @@ fn errors_have_the_texts_of_etcd() {
 fn depth_is_bounded() {
     let json = "{\"success\":[{\"request_txn\":".repeat(100) + "{}" + &"}]}".repeat(100);
     let found = read::<TxnRequest>("/etcdserverpb.KV/Txn", &json);
-    assert_eq!(found, Err(Mistake("more than 64 levels of nested messages".to_owned())));
+    assert_eq!(found, Err(SyntaxError("more than 64 levels of nested messages".to_owned())));
 }
 
 proptest! {

@@ -12,10 +12,10 @@ use proptest::prelude::*;
 
 use super::{Malformed, message};
 
-fn write(path: &str, answer: &impl Message) -> String {
+fn write(path: &str, response: &impl Message) -> String {
     let method = METHODS.iter().find(|method| method.path == path).expect("a method of etcd");
     let mut json = Vec::new();
-    message(method.response, answer.encode_to_vec().into(), &mut json).expect("a message");
+    message(method.response, response.encode_to_vec().into(), &mut json).expect("a message");
     String::from_utf8(json).expect("JSON is text")
 }
 
@@ -23,9 +23,9 @@ fn write(path: &str, answer: &impl Message) -> String {
 fn numbers_are_strings_and_zeros_are_left_out() {
     let header = Some(ResponseHeader { cluster_id: u64::MAX, member_id: 1, revision: -3, raft_term: 0 });
     let kv = KeyValue { key: "foo".into(), value: "b".into(), lease: 9, ..Default::default() };
-    let answer = RangeResponse { header, kvs: vec![kv, KeyValue::default()], more: true, count: 2 };
+    let response = RangeResponse { header, kvs: vec![kv, KeyValue::default()], more: true, count: 2 };
     assert_eq!(
-        write("/etcdserverpb.KV/Range", &answer),
+        write("/etcdserverpb.KV/Range", &response),
         r#"{"header":{"cluster_id":"18446744073709551615","member_id":"1","revision":"-3"},"kvs":[{"key":"Zm9v","value":"Yg==","lease":"9"},{}],"more":true,"count":"2"}"#
     );
     assert_eq!(write("/etcdserverpb.KV/Range", &RangeResponse::default()), "{}");
@@ -36,19 +36,19 @@ fn numbers_are_strings_and_zeros_are_left_out() {
 #[test]
 fn enums_have_names_and_texts_are_escaped() {
     let alarm = |alarm| AlarmMember { member_id: 7, alarm };
-    let answer = AlarmResponse { header: None, alarms: vec![alarm(1), alarm(0), alarm(77)] };
+    let response = AlarmResponse { header: None, alarms: vec![alarm(1), alarm(0), alarm(77)] };
     assert_eq!(
-        write("/etcdserverpb.Maintenance/Alarm", &answer),
+        write("/etcdserverpb.Maintenance/Alarm", &response),
         r#"{"alarms":[{"memberID":"7","alarm":"NOSPACE"},{"memberID":"7"},{"memberID":"7","alarm":77}]}"#
     );
     let users = vec!["<u>&\u{2028}\"\\/\u{8}\u{c}\n\u{1}\u{e9}".to_owned()];
-    let answer = AuthUserListResponse { header: None, users };
+    let response = AuthUserListResponse { header: None, users };
     assert_eq!(
-        write("/etcdserverpb.Auth/UserList", &answer),
+        write("/etcdserverpb.Auth/UserList", &response),
         "{\"users\":[\"<u>&\u{2028}\\\"\\\\/\\b\\f\\n\\u0001\u{e9}\"]}"
     );
-    let answer = StatusResponse { db_size: 5, errors: vec![String::new()], ..Default::default() };
-    assert_eq!(write("/etcdserverpb.Maintenance/Status", &answer), r#"{"dbSize":"5","errors":[""]}"#);
+    let response = StatusResponse { db_size: 5, errors: vec![String::new()], ..Default::default() };
+    assert_eq!(write("/etcdserverpb.Maintenance/Status", &response), r#"{"dbSize":"5","errors":[""]}"#);
 }
 
 #[test]

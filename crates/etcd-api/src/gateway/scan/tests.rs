@@ -1,8 +1,8 @@
 use proptest::prelude::*;
 
-use super::{Mistake, Scanner, check};
+use super::{Scanner, SyntaxError, check};
 
-fn mistake(text: &str) -> String {
+fn error(text: &str) -> String {
     check(text.as_bytes()).expect_err(text).0
 }
 
@@ -48,9 +48,9 @@ fn errors_have_the_texts_of_go() {
         ("{\"a\"", "unexpected end of JSON input"),
         ("1.", "unexpected end of JSON input"),
     ] {
-        assert_eq!(mistake(text), expected, "{text}");
+        assert_eq!(error(text), expected, "{text}");
     }
-    assert_eq!(mistake(&"[".repeat(10_001)), "exceeded max depth");
+    assert_eq!(error(&"[".repeat(10_001)), "exceeded max depth");
 }
 
 #[test]
@@ -83,6 +83,6 @@ proptest! {
 
     #[test]
     fn anything_may_come(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        let _answer: Result<(), Mistake> = check(&bytes);
+        let _response: Result<(), SyntaxError> = check(&bytes);
     }
 }

@@ -4,7 +4,7 @@ use super::*;
 
 /// Returns the size of the future that a function returns. The function is not called.
 fn size<F: Future>(
-    _answer: impl FnOnce(&'static Call, &'static HeaderMap, &'static mut RequestBody) -> F,
+    _response: impl FnOnce(&'static Call, &'static HeaderMap, &'static mut RequestBody) -> F,
 ) -> usize {
     size_of::<F>()
 }
@@ -13,6 +13,6 @@ fn size<F: Future>(
 /// rare and large parts must be boxed.
 #[test]
 fn no_call_makes_all_others_large() {
-    let bytes = size(|call, headers, body| Rpc::Put.answer(call, headers, body));
+    let bytes = size(|call, headers, body| Rpc::Put.handle(call, headers, body));
     assert!(bytes <= 1856, "{bytes} bytes");
 }

@@ -34,7 +34,7 @@ fn foreign_hosts_are_refused_in_plain_text_only() {
         ("b", true, false),
         ("", false, true),
     ] {
-        let status = access.answer(&request("GET", host), encrypted).map(|response| response.status());
+        let status = access.handle(&request("GET", host), encrypted).map(|response| response.status());
         assert_eq!(status, refused.then_some(StatusCode::MISDIRECTED_REQUEST), "{host}");
     }
 }
@@ -56,7 +56,7 @@ fn other_sites_need_permission_for_a_websocket() {
 fn browsers_are_told_what_they_may_read() {
     let permitted = |access: &AccessRules, origin: Option<&'static str>| {
         let mut headers = HeaderMap::new();
-        access.permit(origin.map(HeaderValue::from_static).as_ref(), &mut headers);
+        access.allow_origin(origin.map(HeaderValue::from_static).as_ref(), &mut headers);
         headers.get(header::ACCESS_CONTROL_ALLOW_ORIGIN).cloned()
     };
     for open in [access(&["*"], &[]), access(&[], &[]), access(&["http://a", "*"], &[])] {
@@ -66,7 +66,7 @@ fn browsers_are_told_what_they_may_read() {
     assert_eq!(permitted(&closed, Some("http://a")), Some(HeaderValue::from_static("http://a")));
     assert_eq!(permitted(&closed, Some("http://b")), None);
     assert_eq!(permitted(&closed, None), None);
-    let asked = closed.answer(&request("OPTIONS", "x"), false).map(|response| response.status());
+    let asked = closed.handle(&request("OPTIONS", "x"), false).map(|response| response.status());
     assert_eq!(asked, Some(StatusCode::OK), "a question is answered, allowed or not");
-    assert!(closed.answer(&request("GET", "x"), false).is_none());
+    assert!(closed.handle(&request("GET", "x"), false).is_none());
 }

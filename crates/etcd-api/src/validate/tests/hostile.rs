@@ -11,16 +11,16 @@ use crate::validate;
 /// Validates the bytes as each type of request.
 fn validate_as_each(bytes: &[u8]) {
     if let Ok(txn) = TxnRequest::decode(bytes) {
-        let _answer = validate::txn(&txn, 8);
+        let _response = validate::txn(&txn, 8);
     }
     if let Ok(range) = RangeRequest::decode(bytes) {
-        let _answer = validate::range(&range);
+        let _response = validate::range(&range);
     }
     if let Ok(put) = PutRequest::decode(bytes) {
-        let _answer = validate::put(&put);
+        let _response = validate::put(&put);
     }
     if let Ok(delete) = DeleteRangeRequest::decode(bytes) {
-        let _answer = validate::delete_range(&delete);
+        let _response = validate::delete_range(&delete);
     }
 }
 

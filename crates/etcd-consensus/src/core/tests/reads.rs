@@ -179,7 +179,7 @@ fn read_requests_are_bounded() {
     }
     assert_eq!(net.core(1).read_index(1), Err(ReadIndexError::TooMany));
     net.cut.clear();
-    let answers = |sent: Vec<raftpb::Message>| {
+    let responses = |sent: Vec<raftpb::Message>| {
         sent.iter().filter(|sent| sent.r#type() == MessageType::MsgReadIndexResp).count()
     };
     for heartbeat in net.pump(1) {
@@ -190,7 +190,7 @@ fn read_requests_are_bounded() {
     net.core(to).step(heartbeat).unwrap();
     let ack = net.pump(to).remove(0);
     net.core(1).step(ack).unwrap();
-    assert_eq!(answers(net.pump(1)), MAX_READ_REQUESTS);
+    assert_eq!(responses(net.pump(1)), MAX_READ_REQUESTS);
     assert_eq!(net.core(1).read_index(1), Ok(()));
 }
 

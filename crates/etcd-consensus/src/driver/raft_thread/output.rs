@@ -52,7 +52,7 @@ impl<S: 'static> RaftThread<S> {
         for message in output.snapshots {
             self.send_to_apply(apply_thread::Job::Snapshot(message));
         }
-        output.read_states.into_iter().for_each(|state| self.barrier.answer(state));
+        output.read_states.into_iter().for_each(|state| self.barrier.respond(state));
     }
 
     pub(super) fn persist(&mut self, persist: Persist) {

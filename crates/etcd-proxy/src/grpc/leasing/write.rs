@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use tonic::{Code, Status};
 
 use super::owned::Written;
-use super::transaction::{PATH, Transaction, answer, range, ranges};
+use super::transaction::{PATH, Transaction, range, ranges, respond};
 use super::{Leasing, REVOKE};
 use crate::grpc::cache::Span;
 use crate::grpc::call::{Call, has_credentials};
@@ -46,7 +46,7 @@ impl Leasing {
         loop {
             let mut deleted = self.0.deleted.subscribe();
             let owners = match self.try_write(call, operation, spans).await {
-                Ok(Attempt::Done(answer)) => return Ok(answer),
+                Ok(Attempt::Done(response)) => return Ok(response),
                 Ok(Attempt::Refused(owners)) => owners,
                 // Users need no permission for leasing keys. If authentication is enabled, no proxy owns keys.
                 Err(status) if status.code() == Code::PermissionDenied && has_credentials(&call.headers) => {
@@ -81,9 +81,9 @@ impl Leasing {
             let owners = ranges(header, responses).flat_map(|range| range.kvs).collect();
             return Ok(Attempt::Refused(writes.end_without_change(owners)));
         }
-        let answer = responses.next().and_then(|operation| answer(header, operation));
+        let response = responses.next().and_then(|operation| respond(header, operation));
         writes.end(ranges(header, responses));
-        answer
+        response
             .map(Attempt::Done)
             .ok_or_else(|| Status::internal("the response to a transaction is incomplete"))
     }

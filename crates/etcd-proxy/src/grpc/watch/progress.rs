@@ -50,7 +50,7 @@ struct Position {
 enum Decision {
     Nothing,
     AskAgain,
-    Answer(i64),
+    Reply(i64),
 }
 
 impl Progress {
@@ -68,7 +68,7 @@ impl Progress {
     /// Removes a watcher after its last response.
     pub(super) async fn remove(&self, id: i64) {
         self.table.lock().remove(id);
-        self.answer().await;
+        self.respond().await;
     }
 
     /// Starts a request of the client.
@@ -90,10 +90,10 @@ impl Progress {
     /// Records that the member of a watcher has answered. Responds to the client if it was the last one.
     pub(super) async fn report(&self, id: i64, header: ResponseHeader) {
         self.table.lock().report(id, header);
-        self.answer().await;
+        self.respond().await;
     }
 
-    async fn answer(&self) {
+    async fn respond(&self) {
         if !self.table.lock().is_due() {
             return;
         }
@@ -103,7 +103,7 @@ impl Progress {
         match table.decide() {
             Decision::Nothing => {}
             Decision::AskAgain => self.asked.send_replace(()),
-            Decision::Answer(revision) => {
+            Decision::Reply(revision) => {
                 let header = Some(ResponseHeader { revision, ..table.header });
                 place.send(Ok(encode(&WatchResponse {
                     header,
@@ -159,7 +159,7 @@ impl Table {
         };
         if self.watchers.values().all(|position| position.least <= revision) {
             self.watchers.values_mut().for_each(|position| position.least = revision);
-            Decision::Answer(revision)
+            Decision::Reply(revision)
         } else if left > 0 {
             self.ask(left);
             Decision::AskAgain
@@ -192,7 +192,7 @@ mod tests {
     fn the_response_has_the_lowest_revision_of_all_watchers() {
         let mut table = asked();
         assert_eq!(report(&mut table, 0, 7), Decision::Nothing);
-        assert_eq!(report(&mut table, 1, 9), Decision::Answer(7));
+        assert_eq!(report(&mut table, 1, 9), Decision::Reply(7));
         assert_eq!(report(&mut table, 0, 9), Decision::Nothing, "there is one response");
     }
 
@@ -214,7 +214,7 @@ mod tests {
         table.sending(1, 8);
         assert_eq!(report(&mut table, 1, 8), Decision::AskAgain);
         report(&mut table, 0, 8);
-        assert_eq!(report(&mut table, 1, 8), Decision::Answer(8));
+        assert_eq!(report(&mut table, 1, 8), Decision::Reply(8));
     }
 
     #[test]
@@ -230,6 +230,6 @@ mod tests {
         let mut table = asked();
         report(&mut table, 0, 7);
         table.remove(1);
-        assert_eq!(table.decide(), Decision::Answer(7));
+        assert_eq!(table.decide(), Decision::Reply(7));
     }
 }

@@ -17,7 +17,7 @@ use tracing::debug;
 use super::progress::Progress;
 use super::{NO_ID, Output};
 use crate::grpc::call::has_credentials;
-use crate::grpc::feeds::{Feeds, Refusal, Subscription, Target};
+use crate::grpc::feeds::{Feeds, SubscribeError, Subscription, Target};
 use crate::grpc::frame::encode;
 use crate::grpc::metrics::name;
 
@@ -187,15 +187,15 @@ pub(super) async fn subscribe(
     loop {
         match feeds.subscribe(target, start, headers).await {
             Ok(subscription) => return Ok(Ok(subscription)),
-            Err(Refusal::Member(response)) => return Ok(Err(response)),
-            Err(Refusal::Call(status)) if is_passing(&status) => {
+            Err(SubscribeError::Member(response)) => return Ok(Err(response)),
+            Err(SubscribeError::Call(status)) if is_passing(&status) => {
                 if target.needs_leader {
                     return Err(status);
                 }
                 debug!(error = status.message(), "cannot watch; trying again");
                 sleep(PAUSE).await;
             }
-            Err(Refusal::Call(status)) => {
+            Err(SubscribeError::Call(status)) => {
                 return Ok(Err(refused(NO_ID, &reason(&status))));
             }
         }

@@ -10,7 +10,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
-use super::refusal::Refusal;
+use super::http_error::HttpError;
 
 /// The header with the token. Browsers send a preflight request before they send such a header to another
 /// site.
@@ -50,14 +50,14 @@ impl Access {
     }
 
     /// Checks that the request comes from this page, or from a program on this machine.
-    fn check_site(&self, headers: &HeaderMap) -> Result<(), Refusal> {
+    fn check_site(&self, headers: &HeaderMap) -> Result<(), HttpError> {
         let is_ours = |host: &str| {
             let (name, port) = host.split_once(':').unwrap_or((host, "80"));
             matches!(name, "127.0.0.1" | "localhost") && port.parse() == Ok(self.port)
         };
         let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
         if !host.is_some_and(is_ours) {
-            return Err(Refusal::new(
+            return Err(HttpError::new(
                 StatusCode::FORBIDDEN,
                 "this page is served to 127.0.0.1 and localhost only",
             ));
@@ -67,18 +67,18 @@ impl Access {
         if origin.is_some_and(is_ours) {
             return Ok(());
         }
-        Err(Refusal::new(StatusCode::FORBIDDEN, "requests from other sites are not allowed"))
+        Err(HttpError::new(StatusCode::FORBIDDEN, "requests from other sites are not allowed"))
     }
 
     /// Checks the token in constant time.
-    fn check_token(&self, headers: &HeaderMap) -> Result<(), Refusal> {
+    fn check_token(&self, headers: &HeaderMap) -> Result<(), HttpError> {
         let given = headers.get(TOKEN).map(HeaderValue::as_bytes).unwrap_or_default();
         let expected = self.token.as_bytes();
         let difference = given.iter().zip(expected).fold(0, |difference, (a, b)| difference | (a ^ b));
         if given.len() == expected.len() && difference == 0 {
             return Ok(());
         }
-        Err(Refusal::new(StatusCode::UNAUTHORIZED, "open the URL that `etcdctl console` has printed"))
+        Err(HttpError::new(StatusCode::UNAUTHORIZED, "open the URL that `etcdctl console` has printed"))
     }
 }
 
@@ -86,7 +86,7 @@ impl Access {
 pub(super) async fn guard_site(State(access): State<Arc<Access>>, request: Request, next: Next) -> Response {
     let mut response = match access.check_site(request.headers()) {
         Ok(()) => next.run(request).await,
-        Err(refusal) => refusal.into_response(),
+        Err(error) => error.into_response(),
     };
     for (name, value) in HEADERS {
         response.headers_mut().insert(name, HeaderValue::from_static(value));
@@ -98,7 +98,7 @@ pub(super) async fn guard_site(State(access): State<Arc<Access>>, request: Reque
 pub(super) async fn guard_calls(State(access): State<Arc<Access>>, request: Request, next: Next) -> Response {
     match access.check_token(request.headers()) {
         Ok(()) => next.run(request).await,
-        Err(refusal) => refusal.into_response(),
+        Err(error) => error.into_response(),
     }
 }
 

@@ -40,13 +40,13 @@ pub(super) async fn read(client: &Client, key: Bytes, revision: i64) -> Result<H
     let mut revision = revision;
     while versions.len() < MAX_VERSIONS {
         let request = RangeRequest { key: key.clone(), revision, ..RangeRequest::default() };
-        let answer = match client.call(&calls::RANGE, request).await {
+        let response = match client.call(&calls::RANGE, request).await {
             Err(error) if error.says("mvcc: required revision has been compacted") => {
                 return Ok(History { versions, end: End::Compacted });
             }
-            answer => answer?,
+            response => response?,
         };
-        let Some(pair) = answer.kvs.first() else { return Ok(History { versions, end: End::Absent }) };
+        let Some(pair) = response.kvs.first() else { return Ok(History { versions, end: End::Absent }) };
         versions.push(Version::new(pair, PREVIEW));
         if pair.version == 1 {
             return Ok(History { versions, end: End::Created });

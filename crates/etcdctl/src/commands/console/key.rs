@@ -50,14 +50,14 @@ pub(super) struct Found {
 /// Reads a key at `revision`. Revision 0 means the latest one.
 pub(super) async fn read(client: &Client, key: Bytes, revision: i64) -> Result<Found, CallError> {
     let request = RangeRequest { key, revision, ..RangeRequest::default() };
-    let answer = client.call(&calls::RANGE, request).await?;
-    let pair = answer.kvs.first();
+    let response = client.call(&calls::RANGE, request).await?;
+    let pair = response.kvs.first();
     let lease = pair.map(|pair| pair.lease).filter(|lease| *lease != 0 && revision == 0);
     let seconds_left = match lease {
         // An error is ignored: the lease may have just expired, or the user may have no permission to read it.
         Some(id) => {
             let request = LeaseTimeToLiveRequest { id, keys: false };
-            client.call(&calls::LEASE_TIME_TO_LIVE, request).await.ok().map(|answer| answer.ttl)
+            client.call(&calls::LEASE_TIME_TO_LIVE, request).await.ok().map(|response| response.ttl)
         }
         None => None,
     };

@@ -37,8 +37,8 @@ pub(super) struct Lease {
 
 /// Reads the first leases, ordered by id.
 pub(super) async fn list(client: &Client) -> Result<Leases, CallError> {
-    let answer = client.call(&calls::LEASES, LeaseLeasesRequest {}).await?;
-    let mut ids: Vec<i64> = answer.leases.iter().map(|lease| lease.id).collect();
+    let response = client.call(&calls::LEASES, LeaseLeasesRequest {}).await?;
+    let mut ids: Vec<i64> = response.leases.iter().map(|lease| lease.id).collect();
     ids.sort_unstable();
     let total = ids.len();
     ids.truncate(MAX_LEASES);
@@ -52,8 +52,8 @@ pub(super) async fn list(client: &Client) -> Result<Leases, CallError> {
 
 /// Reads a lease. If `keys` is set, also reads its keys.
 pub(super) async fn read(client: &Client, id: i64, keys: bool) -> Result<Lease, CallError> {
-    let answer = client.call(&calls::LEASE_TIME_TO_LIVE, LeaseTimeToLiveRequest { id, keys }).await?;
-    let LeaseTimeToLiveResponse { id, ttl, granted_ttl, keys, .. } = answer;
+    let response = client.call(&calls::LEASE_TIME_TO_LIVE, LeaseTimeToLiveRequest { id, keys }).await?;
+    let LeaseTimeToLiveResponse { id, ttl, granted_ttl, keys, .. } = response;
     Ok(Lease {
         id: format!("{id:x}"),
         granted_seconds: granted_ttl,

@@ -92,13 +92,13 @@ struct Counted {
 
 impl Observer {
     pub(super) fn observe(&mut self, facts: &Facts) -> Overview {
-        let newest = facts.answers().map(|(_, status)| status.raft_index).max().unwrap_or_default();
+        let newest = facts.responses().map(|(_, status)| status.raft_index).max().unwrap_or_default();
         let members = if facts.members.is_empty() {
             facts.endpoints.iter().map(|asked| self.endpoint(asked, newest)).collect()
         } else {
             facts.members.iter().map(|member| self.member(facts, member, newest)).collect()
         };
-        let headers = || facts.answers().filter_map(|(_, status)| status.header);
+        let headers = || facts.responses().filter_map(|(_, status)| status.header);
         let keys = facts
             .endpoints
             .iter()
@@ -117,13 +117,13 @@ impl Observer {
 
     /// Describes a member with the response of one of its endpoints, or with the reason why there is none.
     fn member(&mut self, facts: &Facts, member: &Member, newest: u64) -> Row {
-        let answer = facts.answers().find(|(_, status)| member_id(status) == member.id);
+        let response = facts.responses().find(|(_, status)| member_id(status) == member.id);
         let is_own = |asked: &&Asked| member.client_ur_ls.iter().any(|url| is_same(&asked.endpoint, url));
-        let row = match answer.map(|(asked, _)| asked).or_else(|| facts.endpoints.iter().find(is_own)) {
+        let row = match response.map(|(asked, _)| asked).or_else(|| facts.endpoints.iter().find(is_own)) {
             Some(asked) => self.endpoint(asked, newest),
             None => Row::default(),
         };
-        let state = if member.name.is_empty() && answer.is_none() { State::New } else { row.state };
+        let state = if member.name.is_empty() && response.is_none() { State::New } else { row.state };
         Row { id: format!("{:x}", member.id), name: member.name.clone(), state, ..row }
     }
 

@@ -17,8 +17,8 @@ use tower::limit::GlobalConcurrencyLimitLayer;
 
 use super::access::{self, Access};
 use super::bytes64::Bytes64;
+use super::http_error::HttpError;
 use super::monitor::Monitor;
-use super::refusal::Refusal;
 use super::{assets, changes, history, key, leases, tree, write};
 use crate::client::Client;
 
@@ -41,9 +41,9 @@ struct Console {
 
 impl Console {
     /// Responds with a stream of lines that ends when the page is closed.
-    fn stream(&self, lines: impl Stream<Item = Bytes> + Send + 'static) -> Result<Response, Refusal> {
+    fn stream(&self, lines: impl Stream<Item = Bytes> + Send + 'static) -> Result<Response, HttpError> {
         let refused =
-            |_| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "too many pages of this console are open");
+            |_| HttpError::new(StatusCode::SERVICE_UNAVAILABLE, "too many pages of this console are open");
         let permit = Arc::clone(&self.streams).try_acquire_owned().map_err(refused)?;
         let body = Body::from_stream(lines.map(move |line| {
             let _held = &permit;
@@ -83,7 +83,7 @@ async fn options(State(console): State<Console>) -> impl IntoResponse {
     Json(json!({ "allows_writes": console.allows_writes, "endpoints": endpoints }))
 }
 
-async fn cluster(State(console): State<Console>) -> Result<Response, Refusal> {
+async fn cluster(State(console): State<Console>) -> Result<Response, HttpError> {
     console.stream(console.monitor.follow())
 }
 
@@ -96,7 +96,7 @@ struct Level {
 async fn keys(
     State(console): State<Console>,
     Query(level): Query<Level>,
-) -> Result<Json<tree::Page>, Refusal> {
+) -> Result<Json<tree::Page>, HttpError> {
     let from = level.from.unwrap_or_default();
     Ok(Json(tree::read(&console.client, level.prefix.0, from.0).await?))
 }
@@ -108,14 +108,14 @@ struct At {
     revision: i64,
 }
 
-async fn value(State(console): State<Console>, Query(at): Query<At>) -> Result<Json<key::Found>, Refusal> {
+async fn value(State(console): State<Console>, Query(at): Query<At>) -> Result<Json<key::Found>, HttpError> {
     Ok(Json(key::read(&console.client, at.key.0, at.revision).await?))
 }
 
 async fn versions(
     State(console): State<Console>,
     Query(at): Query<At>,
-) -> Result<Json<history::History>, Refusal> {
+) -> Result<Json<history::History>, HttpError> {
     Ok(Json(history::read(&console.client, at.key.0, at.revision).await?))
 }
 
@@ -126,12 +126,12 @@ struct Changes {
     revision: i64,
 }
 
-async fn watch(State(console): State<Console>, Query(asked): Query<Changes>) -> Result<Response, Refusal> {
+async fn watch(State(console): State<Console>, Query(asked): Query<Changes>) -> Result<Response, HttpError> {
     let batches = changes::watch(console.client.clone(), asked.prefix.0, asked.revision).await;
     console.stream(batches.map(|batch| line(&batch)))
 }
 
-async fn list_leases(State(console): State<Console>) -> Result<Json<leases::Leases>, Refusal> {
+async fn list_leases(State(console): State<Console>) -> Result<Json<leases::Leases>, HttpError> {
     Ok(Json(leases::list(&console.client).await?))
 }
 
@@ -143,8 +143,8 @@ struct Id {
 async fn lease(
     State(console): State<Console>,
     Query(Id { id }): Query<Id>,
-) -> Result<Json<leases::Lease>, Refusal> {
-    let wrong = |_| Refusal::new(StatusCode::BAD_REQUEST, "the id of a lease must be hexadecimal");
+) -> Result<Json<leases::Lease>, HttpError> {
+    let wrong = |_| HttpError::new(StatusCode::BAD_REQUEST, "the id of a lease must be hexadecimal");
     let id = i64::from_str_radix(&id, 16).map_err(wrong)?;
     Ok(Json(leases::read(&console.client, id, true).await?))
 }
@@ -152,10 +152,10 @@ async fn lease(
 async fn change(
     State(console): State<Console>,
     Json(asked): Json<write::Write>,
-) -> Result<Response, Refusal> {
+) -> Result<Response, HttpError> {
     if !console.allows_writes {
         let reason = "this console is read-only; start it with --allow-writes to change keys";
-        return Err(Refusal::new(StatusCode::FORBIDDEN, reason));
+        return Err(HttpError::new(StatusCode::FORBIDDEN, reason));
     }
     let revision = write::write(&console.client, asked).await?;
     Ok(Json(json!({ "revision": revision })).into_response())

@@ -149,20 +149,20 @@ impl Level {
         if same == 0 { OPEN_END } else { prefix_end(&self.last[..same]) }
     }
 
-    fn take(&mut self, answer: &RangeResponse) {
+    fn take(&mut self, response: &RangeResponse) {
         if self.revision == 0 {
-            self.revision = answer.header.map_or(0, |header| header.revision);
-            self.all = answer.count;
+            self.revision = response.header.map_or(0, |header| header.revision);
+            self.all = response.count;
         }
-        for pair in &answer.kvs {
+        for pair in &response.kvs {
             if !self.found.last().is_some_and(|last| last.holds(&pair.key)) {
                 let found = self.entry(&pair.key);
                 self.found.push(found);
             }
         }
         let end = self.end();
-        let is_all = answer.count <= answer.kvs.len() as i64;
-        match (answer.kvs.last(), self.found.last()) {
+        let is_all = response.count <= response.kvs.len() as i64;
+        match (response.kvs.last(), self.found.last()) {
             // The range contains no more keys.
             _ if is_all => {
                 let is_level = self.last.len().saturating_sub(self.width) <= self.prefix.len();

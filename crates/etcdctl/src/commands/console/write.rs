@@ -7,7 +7,7 @@ use etcd_proto::etcdserverpb::{Compare, DeleteRangeRequest, PutRequest, RequestO
 use serde::Deserialize;
 
 use super::bytes64::Bytes64;
-use super::refusal::Refusal;
+use super::http_error::HttpError;
 use crate::client::{Client, calls};
 
 /// A request to write or delete a key.
@@ -22,10 +22,10 @@ pub(super) struct Write {
 }
 
 /// Writes or deletes a key, if it has not changed since the page has read it. Returns the new revision.
-pub(super) async fn write(client: &Client, write: Write) -> Result<i64, Refusal> {
+pub(super) async fn write(client: &Client, write: Write) -> Result<i64, HttpError> {
     let Write { key: Bytes64(key), value, seen } = write;
     if key.is_empty() {
-        return Err(Refusal::new(StatusCode::BAD_REQUEST, "the key must not be empty"));
+        return Err(HttpError::new(StatusCode::BAD_REQUEST, "the key must not be empty"));
     }
     let is_unchanged = Compare {
         key: key.clone(),
@@ -46,11 +46,11 @@ pub(super) async fn write(client: &Client, write: Write) -> Result<i64, Refusal>
         success: vec![RequestOp { request: Some(change) }],
         failure: Vec::new(),
     };
-    let answer = client.call(&calls::TXN, request).await?;
-    if !answer.succeeded {
+    let response = client.call(&calls::TXN, request).await?;
+    if !response.succeeded {
         let reason =
             if seen == 0 { "this key already exists" } else { "this key was changed in the meantime" };
-        return Err(Refusal::new(StatusCode::CONFLICT, reason));
+        return Err(HttpError::new(StatusCode::CONFLICT, reason));
     }
-    Ok(answer.header.map_or(0, |header| header.revision))
+    Ok(response.header.map_or(0, |header| header.revision))
 }

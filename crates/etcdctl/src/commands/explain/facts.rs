@@ -51,14 +51,14 @@ pub(crate) struct Asked {
 impl Facts {
     /// Returns the number of members that respond.
     pub(super) fn answering(&self) -> usize {
-        let mut ids: Vec<u64> = self.answers().map(|(_, status)| member_id(status)).collect();
+        let mut ids: Vec<u64> = self.responses().map(|(_, status)| member_id(status)).collect();
         ids.sort_unstable();
         ids.dedup();
         ids.len()
     }
 
     /// Returns the endpoints that respond, with their status.
-    pub(crate) fn answers(&self) -> impl Iterator<Item = (&Asked, &StatusResponse)> {
+    pub(crate) fn responses(&self) -> impl Iterator<Item = (&Asked, &StatusResponse)> {
         self.endpoints.iter().filter_map(|asked| Some((asked, asked.status.as_ref().ok()?)))
     }
 
@@ -111,8 +111,8 @@ impl Survey {
     pub(crate) async fn ask(&mut self) -> Facts {
         // Any member can answer this, even without a leader.
         let request = MemberListRequest { linearizable: false };
-        if let Ok(answer) = self.client.call(&calls::MEMBERS, request).await {
-            self.members = answer.members;
+        if let Ok(response) = self.client.call(&calls::MEMBERS, request).await {
+            self.members = response.members;
         }
         let members = self.members.clone();
         let given: Vec<String> = self.client.endpoints().map(ToString::to_string).collect();
@@ -134,24 +134,24 @@ impl Survey {
             let known = self.known.get(*endpoint).cloned().unwrap_or_else(new);
             ask(known, *id, endpoint)
         });
-        let (answers, read, alarms) = tokio::join!(
+        let (responses, read, alarms) = tokio::join!(
             join_all(asked),
             self.client.call(&calls::RANGE, any_key()),
             self.client.call(&calls::ALARM, AlarmRequest::default())
         );
         let no_quorum = match read {
             // The given endpoint may only be behind the others.
-            _ if answers.iter().any(|(asked, _)| asked.read.is_some()) => None,
+            _ if responses.iter().any(|(asked, _)| asked.read.is_some()) => None,
             // A permission error does not show that there is no quorum.
             Err(error) if !is_refused(&error) => Some(error.to_string()),
             _ => None,
         };
         let mut endpoints = Vec::new();
-        for (asked, known) in answers {
+        for (asked, known) in responses {
             self.known.insert(asked.endpoint.clone(), known);
             endpoints.push(asked);
         }
-        let alarms = alarms.map(|answer| answer.alarms).unwrap_or_default();
+        let alarms = alarms.map(|response| response.alarms).unwrap_or_default();
         Facts { endpoints, members, alarms, no_quorum }
     }
 }
@@ -164,8 +164,8 @@ fn any_key() -> RangeRequest {
 /// Measures the duration of a read.
 async fn read(client: &Client) -> Option<Duration> {
     let begun = Instant::now();
-    let answer = client.call(&calls::RANGE, any_key()).await;
-    answer.map_or_else(|error| is_refused(&error), |_| true).then(|| begun.elapsed())
+    let response = client.call(&calls::RANGE, any_key()).await;
+    response.map_or_else(|error| is_refused(&error), |_| true).then(|| begun.elapsed())
 }
 
 async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (Asked, Known) {

@@ -67,7 +67,7 @@ pub(crate) fn find_problems(facts: &Facts) -> Vec<Finding> {
 /// Returns the endpoints that respond, by the id of their cluster.
 fn endpoints_by_cluster(facts: &Facts) -> BTreeMap<u64, Vec<&str>> {
     let mut clusters: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
-    for (asked, status) in facts.answers() {
+    for (asked, status) in facts.responses() {
         let id = status.header.map_or(0, |header| header.cluster_id);
         clusters.entry(id).or_default().push(&asked.endpoint);
     }
@@ -147,7 +147,7 @@ fn unreachable(facts: &Facts, findings: &mut Vec<Finding>) {
             continue;
         }
         let answers_elsewhere =
-            asked.advertised_by.filter(|id| facts.answers().any(|(_, status)| member_id(status) == *id));
+            asked.advertised_by.filter(|id| facts.responses().any(|(_, status)| member_id(status) == *id));
         findings.push(match (answers_elsewhere, asked.advertised_by) {
             (Some(id), _) => finding(
                 Warning,
@@ -184,7 +184,7 @@ fn never_started(facts: &Facts, findings: &mut Vec<Finding>) {
 
 fn alarms(facts: &Facts, findings: &mut Vec<Finding>) {
     let revision =
-        facts.answers().filter_map(|(_, status)| Some(status.header?.revision)).max().unwrap_or_default();
+        facts.responses().filter_map(|(_, status)| Some(status.header?.revision)).max().unwrap_or_default();
     for alarm in &facts.alarms {
         let (problem, fix) = match AlarmType::try_from(alarm.alarm) {
             Ok(AlarmType::Nospace) => (
@@ -207,7 +207,7 @@ fn alarms(facts: &Facts, findings: &mut Vec<Finding>) {
 fn data(facts: &Facts, findings: &mut Vec<Finding>) {
     // Hashes after different compactions cannot be compared.
     let mut hashes: BTreeMap<i64, Vec<(u32, String)>> = BTreeMap::new();
-    for (asked, status) in facts.answers() {
+    for (asked, status) in facts.responses() {
         if let Some(hash) = &asked.hash {
             let name = facts.name(member_id(status));
             hashes.entry(hash.compact_revision).or_default().push((hash.hash, name));
@@ -224,7 +224,7 @@ fn data(facts: &Facts, findings: &mut Vec<Finding>) {
 
 fn versions(facts: &Facts, findings: &mut Vec<Finding>) {
     let versions: Vec<(Version, String)> = facts
-        .answers()
+        .responses()
         .filter_map(|(_, status)| Some((status.version.parse().ok()?, facts.name(member_id(status)))))
         .collect();
     let (Some(oldest), Some(newest)) = (versions.iter().min(), versions.iter().max()) else { return };
@@ -240,8 +240,8 @@ fn versions(facts: &Facts, findings: &mut Vec<Finding>) {
 }
 
 fn lag(facts: &Facts, findings: &mut Vec<Finding>) {
-    let newest = facts.answers().map(|(_, status)| status.raft_index).max().unwrap_or_default();
-    for (asked, status) in facts.answers() {
+    let newest = facts.responses().map(|(_, status)| status.raft_index).max().unwrap_or_default();
+    for (asked, status) in facts.responses() {
         let behind = newest.saturating_sub(status.raft_applied_index);
         if behind > LAG {
             let problem = format!("is {behind} entries behind");
@@ -255,7 +255,7 @@ fn lag(facts: &Facts, findings: &mut Vec<Finding>) {
 }
 
 fn quota(facts: &Facts, findings: &mut Vec<Finding>) {
-    for (asked, status) in facts.answers() {
+    for (asked, status) in facts.responses() {
         let Some(percent) = (status.db_size * 100).checked_div(status.db_size_quota) else { continue };
         if percent < FULL {
             continue;
@@ -291,7 +291,7 @@ fn certificates(facts: &Facts, findings: &mut Vec<Finding>) {
 }
 
 fn disks(facts: &Facts, findings: &mut Vec<Finding>) {
-    for (asked, status) in facts.answers() {
+    for (asked, status) in facts.responses() {
         let name = || facts.name(member_id(status));
         let Disk { log, database } = asked.disk;
         for (what, speed, limit) in [("the log", log, SLOW_SYNC), ("the database", database, SLOW_COMMIT)] {

@@ -11,14 +11,14 @@ use etcd_proto::schema::{self, Kind, METHODS};
 use super::Json;
 
 /// Converts the response of the call `path`.
-pub(super) fn message(path: &str, answer: &impl Message) -> Json {
-    decode(path, answer.encode_to_vec())
+pub(super) fn message(path: &str, response: &impl Message) -> Json {
+    decode(path, response.encode_to_vec())
 }
 
 /// Converts a response from its protobuf bytes.
-pub(super) fn decode(path: &str, answer: Vec<u8>) -> Json {
+pub(super) fn decode(path: &str, response: Vec<u8>) -> Json {
     let method = METHODS.iter().find(|method| method.path == path).expect("a call of the table");
-    object(method.response, answer)
+    object(method.response, response)
 }
 
 /// The fields of an answer's header.

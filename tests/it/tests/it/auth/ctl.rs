@@ -1,7 +1,7 @@
 //! Compares the commands of `etcdctl` for users and roles with those of Go's etcd: the output must be the
 //! same.
 
-use etcd_it::{Answer, Ctl, TestCluster, cluster, foreign, is_go_3_4, start};
+use etcd_it::{Ctl, Reply, TestCluster, cluster, foreign, is_go_3_4, start};
 use etcd_testkit::Cluster;
 
 /// One command for each line. The text after `<` is the standard input.
@@ -134,18 +134,18 @@ const SCRIPT: &[&str] = &[
 ];
 
 /// Returns the output of each line of the script.
-fn run_script(ctl: &Ctl, urls: &[String]) -> Vec<(String, Answer)> {
+fn run_script(ctl: &Ctl, urls: &[String]) -> Vec<(String, Reply)> {
     SCRIPT
         .iter()
         .map(|line| {
             let (command, input) = line.split_once(" < ").unwrap_or((line, ""));
             let words: Vec<&str> =
                 command.split(' ').map(|word| if word == "''" { "" } else { word }).collect();
-            let answer = ctl.run_with_input(&words, input);
-            if words == ["auth", "enable"] && answer.code == Some(0) {
+            let response = ctl.run_with_input(&words, input);
+            if words == ["auth", "enable"] && response.code == Some(0) {
                 wait_for_auth(urls);
             }
-            ((*line).to_owned(), answer)
+            ((*line).to_owned(), response)
         })
         .collect()
 }
@@ -193,7 +193,7 @@ fn every_command_has_the_output_of_go_etcd() {
     assert!(differences.is_empty(), "{}", differences.join("\n"));
     let said = |line: &str| {
         let found = ours.iter().find(|(played, _)| played == line);
-        found.map(|(_, answer)| answer.stderr.clone()).unwrap_or_default()
+        found.map(|(_, response)| response.stderr.clone()).unwrap_or_default()
     };
     assert!(said("member list").contains("etcdserver: user name is empty"));
     assert!(said("compact 3").contains("etcdserver: user name is empty"));
@@ -209,7 +209,7 @@ fn every_command_has_the_output_of_go_etcd() {
 fn no_secret_is_logged() {
     let ours = start(cluster(1).argument("--log-level=debug"));
     let Some(ctl) = Ctl::new(&ours.client_urls()) else { return };
-    let _answers = run_script(&ctl, &ours.client_urls());
+    let _responses = run_script(&ctl, &ours.client_urls());
     let log = std::fs::read_to_string(ours.member(0).log()).unwrap();
     for secret in ["s3cret", "$2a$"] {
         assert!(!log.contains(secret), "the log shows {secret:?}");

@@ -4,7 +4,7 @@ use etcd_client::{Permission, PermissionType};
 use etcd_it::{TestCluster, cluster, is_go_3_4, runtime, start};
 use tokio::runtime::Runtime;
 
-use super::{ANN_PASSWORD, ROOT_PASSWORD, connect_as, denied, refusal, set_up};
+use super::{ANN_PASSWORD, ROOT_PASSWORD, connect_as, denied, rejection, set_up};
 use crate::load::{put_many_through, wait_for_snapshot};
 
 /// Checks that every member knows ann and her permissions, and refuses requests without a user.
@@ -14,10 +14,10 @@ fn assert_known(cluster: &TestCluster, runtime: &Runtime) {
             let mut ann = connect_as(&url, "ann", ANN_PASSWORD).await.unwrap();
             ann.put("ann/1", "y", None).await.unwrap();
             ann.get("all/1", None).await.unwrap();
-            assert_eq!(refusal(ann.put("all/1", "y", None).await), denied());
-            assert_eq!(refusal(ann.get("root/1", None).await), denied());
+            assert_eq!(rejection(ann.put("all/1", "y", None).await), denied());
+            assert_eq!(rejection(ann.get("root/1", None).await), denied());
             let mut nobody = crate::load::connect(&url).await;
-            assert_eq!(refusal(nobody.get("ann/1", None).await).1, "etcdserver: user name is empty");
+            assert_eq!(rejection(nobody.get("ann/1", None).await).1, "etcdserver: user name is empty");
         }
     });
 }
@@ -128,8 +128,8 @@ fn rejected_requests_do_not_fill_the_log() {
     runtime.block_on(async {
         let mut nobody = crate::load::connect(url).await;
         for _ in 0..REQUESTS {
-            assert_eq!(refusal(nobody.put("ann/1", "y", None).await).1, "etcdserver: user name is empty");
-            assert_eq!(refusal(nobody.delete("ann/1", None).await).1, "etcdserver: user name is empty");
+            assert_eq!(rejection(nobody.put("ann/1", "y", None).await).1, "etcdserver: user name is empty");
+            assert_eq!(rejection(nobody.delete("ann/1", None).await).1, "etcdserver: user name is empty");
         }
         if is_go_3_4() {
             return;
@@ -139,10 +139,10 @@ fn rejected_requests_do_not_fill_the_log() {
         for _ in 0..REQUESTS {
             let all = || Permission::new(PermissionType::Readwrite, "").with_all_keys();
             let by_nobody = nobody.role_grant_permission("letters", all()).await;
-            assert_eq!(refusal(by_nobody).1, "etcdserver: user name is empty");
-            assert_eq!(refusal(ann.role_grant_permission("letters", all()).await), denied());
+            assert_eq!(rejection(by_nobody).1, "etcdserver: user name is empty");
+            assert_eq!(rejection(ann.role_grant_permission("letters", all()).await), denied());
             // This call would grant a lease first.
-            assert_eq!(refusal(nobody.lock("ann/l", None).await).1, "etcdserver: user name is empty");
+            assert_eq!(rejection(nobody.lock("ann/l", None).await).1, "etcdserver: user name is empty");
         }
         let entries = committed() - logged_in;
         assert!(entries < REQUESTS as f64, "{entries} entries");

@@ -4,7 +4,7 @@ use etcd_client::{Client, Error, GetOptions, LeaseTimeToLiveOptions, PutOptions}
 use etcd_it::{DEADLINE, cluster, is_go_3_4, runtime, start};
 use tonic::Code;
 
-use super::{ANN_PASSWORD, ROOT_PASSWORD, connect_as, denied, refusal, set_up};
+use super::{ANN_PASSWORD, ROOT_PASSWORD, connect_as, denied, rejection, set_up};
 
 /// Creates a lease and puts a key on it.
 async fn put_leased(client: &mut Client, key: &str, ttl: i64) -> i64 {
@@ -70,22 +70,22 @@ fn revoking_a_lease_needs_permission_for_its_keys() {
             let mut ann = connect_as(url, "ann", ANN_PASSWORD).await.unwrap();
             let own = put_leased(&mut ann, "ann/own", 600).await;
             let roots = put_leased(&mut root, "root/own", 600).await;
-            assert_eq!(refusal(ann.lease_revoke(roots).await), denied());
+            assert_eq!(rejection(ann.lease_revoke(roots).await), denied());
             assert_eq!(root.get("root/own", None).await.unwrap().count(), 1);
             // A user cannot attach a key to a lease either, if its expiry would delete keys of other users.
             let options = PutOptions::new().with_lease(roots);
-            assert_eq!(refusal(ann.put("ann/2", "x", Some(options)).await), denied());
+            assert_eq!(rejection(ann.put("ann/2", "x", Some(options)).await), denied());
             if !is_go_3_4() {
                 let with_keys = Some(LeaseTimeToLiveOptions::new().with_keys());
-                assert_eq!(refusal(ann.lease_time_to_live(roots, with_keys).await), denied());
-                assert_eq!(refusal(ann.leases().await), denied());
+                assert_eq!(rejection(ann.lease_time_to_live(roots, with_keys).await), denied());
+                assert_eq!(rejection(ann.leases().await), denied());
             }
             // Every user may read the TTL.
             assert_eq!(ann.lease_time_to_live(roots, None).await.unwrap().granted_ttl(), 600);
             ann.lease_revoke(own).await.unwrap();
             assert_eq!(ann.get("ann/own", None).await.unwrap().count(), 0);
             root.lease_revoke(roots).await.unwrap();
-            let gone = refusal(ann.lease_revoke(roots).await);
+            let gone = rejection(ann.lease_revoke(roots).await);
             assert_eq!(gone, (Code::NotFound, "etcdserver: requested lease not found".to_owned()));
         }
     });

@@ -334,8 +334,8 @@ fn refused(method: &str, outcome: Result<Option<Bytes>, Status>) -> Option<Strin
     let said = match outcome {
         Err(status) if status.code() == Code::Unimplemented => return Some(NOT_SERVED.to_owned()),
         Err(status) => status.message().to_owned(),
-        Ok(Some(answer)) if method == "etcdserverpb.Watch/Watch" => {
-            let reason = pb::WatchResponse::decode(answer).unwrap().cancel_reason;
+        Ok(Some(response)) if method == "etcdserverpb.Watch/Watch" => {
+            let reason = pb::WatchResponse::decode(response).unwrap().cancel_reason;
             // The format in which Go prints a status. Go's client compares this text.
             let is_status = reason.starts_with("rpc error: code = ");
             assert!(reason.is_empty() || is_status, "{reason}");

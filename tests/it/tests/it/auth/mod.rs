@@ -62,7 +62,7 @@ pub(crate) async fn wait_for_token_expiry(raw: &raw::Raw) {
 }
 
 /// Returns the code and the text of a refused call.
-pub(crate) fn refusal<T: std::fmt::Debug>(outcome: Result<T, Error>) -> (Code, String) {
+pub(crate) fn rejection<T: std::fmt::Debug>(outcome: Result<T, Error>) -> (Code, String) {
     match outcome {
         Err(Error::GRpcStatus(status)) => (status.code(), status.message().to_owned()),
         other => panic!("not a gRPC status: {other:?}"),

@@ -32,8 +32,8 @@ impl Raw {
 
     pub(crate) async fn log_in(&self, name: &str, password: &str) -> Result<String, Status> {
         let request = AuthenticateRequest { name: name.to_owned(), password: password.to_owned() };
-        let answer = self.call("/etcdserverpb.Auth/Authenticate", request.encode_to_vec().into()).await?;
-        Ok(AuthenticateResponse::decode(answer.unwrap_or_default()).unwrap().token)
+        let response = self.call("/etcdserverpb.Auth/Authenticate", request.encode_to_vec().into()).await?;
+        Ok(AuthenticateResponse::decode(response.unwrap_or_default()).unwrap().token)
     }
 
     pub(crate) async fn get(&self, key: &str, serializable: bool) -> Result<(), Status> {
@@ -55,8 +55,8 @@ impl Raw {
         *request.metadata_mut() = self.metadata.clone();
         request.set_timeout(std::time::Duration::from_secs(30));
         let path = path.parse().map_err(|_| Status::internal("no path"))?;
-        let mut answers = grpc.streaming(request, path, Plain).await?.into_inner();
-        let first = answers.message().await;
+        let mut responses = grpc.streaming(request, path, Plain).await?.into_inner();
+        let first = responses.message().await;
         drop(sender);
         first
     }

@@ -91,14 +91,14 @@ fn a_v2_wait_ends_when_authentication_is_enabled() {
     socket.set_read_timeout(Some(etcd_it::DEADLINE)).unwrap();
     let wait = "GET /v2/keys/k?wait=true&stream=true&waitIndex=1 HTTP/1.1\r\nHost: etcd\r\n\r\n";
     socket.write_all(wait.as_bytes()).unwrap();
-    let mut answer = BufReader::new(socket);
+    let mut response = BufReader::new(socket);
     let mut line = String::new();
     while !line.contains("\"action\":\"set\"") {
         line.clear();
-        assert!(answer.read_line(&mut line).unwrap() > 0, "past events must come first");
+        assert!(response.read_line(&mut line).unwrap() > 0, "past events must come first");
     }
     runtime().block_on(set_up(&url));
     let mut rest = String::new();
-    answer.read_to_string(&mut rest).unwrap();
+    response.read_to_string(&mut rest).unwrap();
     assert!(!rest.contains("0\r\n\r\n"), "the answer is cut off, not complete: {rest:?}");
 }

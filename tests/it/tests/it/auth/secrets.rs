@@ -65,18 +65,18 @@ impl SecretCheck {
 
 /// Sends a request to the gateway, checks that it succeeds, and returns the response.
 fn post(curl: &Curl, check: &mut SecretCheck, path: &str, body: &Value) -> Value {
-    let (status, answer) = curl.post(path, &body.to_string());
-    assert_eq!(status, 200, "{path}: {answer}");
+    let (status, response) = curl.post(path, &body.to_string());
+    assert_eq!(status, 200, "{path}: {response}");
     if path != "/v3/auth/authenticate" {
-        check.shown.push(answer.clone());
+        check.shown.push(response.clone());
     }
-    serde_json::from_str(&answer).unwrap()
+    serde_json::from_str(&response).unwrap()
 }
 
 fn refused(curl: &Curl, check: &mut SecretCheck, path: &str, body: &str) {
-    let (status, answer) = curl.post(path, body);
-    assert!(status >= 400, "{path} {body}: {answer}");
-    check.shown.push(answer);
+    let (status, response) = curl.post(path, body);
+    assert!(status >= 400, "{path} {body}: {response}");
+    check.shown.push(response);
 }
 
 fn make_users(curl: &Curl, url: &str, check: &mut SecretCheck) {
@@ -133,9 +133,9 @@ fn use_tokens(curl: &Curl, url: &str, check: &mut SecretCheck, password: &str) {
     }
     for header in [format!("Authorization: {token}"), format!("Authorization: x{token}x")] {
         let arguments = ["-X", "POST", "--data-binary", "@-", "--header", &header];
-        let (status, answer) = curl.run(&arguments, "/v3/kv/range", "{\"key\":\"YQ==\"}");
-        assert!(status >= 400, "ann has no permission: {answer}");
-        check.shown.push(answer);
+        let (status, response) = curl.run(&arguments, "/v3/kv/range", "{\"key\":\"YQ==\"}");
+        assert!(status >= 400, "ann has no permission: {response}");
+        check.shown.push(response);
     }
     runtime().block_on(async {
         let raw = Raw::connect(url).await;
@@ -153,8 +153,8 @@ fn use_tokens(curl: &Curl, url: &str, check: &mut SecretCheck, password: &str) {
             let request = etcd_proto::etcdserverpb::AuthUserGetRequest { name: name.to_owned() };
             let request = if name.is_empty() { Vec::new() } else { request.encode_to_vec() };
             let path = format!("/etcdserverpb.Auth/{path}");
-            let answer = raw.clone().with_token(&root).call(&path, request.into()).await.unwrap().unwrap();
-            check.shown.push(String::from_utf8_lossy(&answer).into_owned());
+            let response = raw.clone().with_token(&root).call(&path, request.into()).await.unwrap().unwrap();
+            check.shown.push(String::from_utf8_lossy(&response).into_owned());
         }
     });
 }
@@ -165,7 +165,7 @@ fn change_password(curl: &Curl, url: &str, check: &mut SecretCheck) {
         password: NEW.to_owned(),
         ..Default::default()
     };
-    let refusal = runtime().block_on(async {
+    let error = runtime().block_on(async {
         let raw = Raw::connect(url).await;
         let change = bytes::Bytes::from(change.encode_to_vec());
         let path = "/etcdserverpb.Auth/UserChangePassword";
@@ -174,7 +174,7 @@ fn change_password(curl: &Curl, url: &str, check: &mut SecretCheck) {
         raw.with_token(&root).call(path, change).await.unwrap();
         nobody.message().to_owned()
     });
-    check.shown.push(refusal);
+    check.shown.push(error);
     refused(curl, check, "/v3/auth/authenticate", &json!({"name": "ann", "password": ANN}).to_string());
 }
 

@@ -7,7 +7,7 @@ use etcd_proto::prost::Message as _;
 use tonic::Code;
 
 use super::raw::Raw;
-use super::{ANN_PASSWORD, connect_as, denied, refusal, set_up, wait_for_token_expiry};
+use super::{ANN_PASSWORD, connect_as, denied, rejection, set_up, wait_for_token_expiry};
 use crate::single_member::SingleMember;
 
 const KEYS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/etcd-auth/testdata");
@@ -76,10 +76,10 @@ fn a_refused_watch_returns_the_status_code() {
                 "rpc error: code = PermissionDenied desc = etcdserver: permission denied",
             ),
         ] {
-            let answer = caller.call("/etcdserverpb.Watch/Watch", request.clone()).await.unwrap().unwrap();
-            let answer = WatchResponse::decode(answer).unwrap();
-            assert_eq!((answer.created, answer.canceled, answer.watch_id), (true, true, -1));
-            assert_eq!(answer.cancel_reason, reason);
+            let response = caller.call("/etcdserverpb.Watch/Watch", request.clone()).await.unwrap().unwrap();
+            let response = WatchResponse::decode(response).unwrap();
+            assert_eq!((response.created, response.canceled, response.watch_id), (true, true, -1));
+            assert_eq!(response.cancel_reason, reason);
         }
     });
 }
@@ -95,8 +95,8 @@ fn an_invalid_token_is_refused_even_if_none_is_needed() {
     runtime().block_on(async {
         let raw = Raw::connect(&url).await;
         let status = |raw: Raw| async move {
-            let answer = raw.call("/etcdserverpb.Auth/AuthStatus", bytes::Bytes::new()).await?;
-            Ok::<_, tonic::Status>(AuthStatusResponse::decode(answer.unwrap()).unwrap().enabled)
+            let response = raw.call("/etcdserverpb.Auth/AuthStatus", bytes::Bytes::new()).await?;
+            Ok::<_, tonic::Status>(AuthStatusResponse::decode(response.unwrap()).unwrap().enabled)
         };
         // Tokens are not checked while authentication is off.
         assert!(!status(raw.clone().with_token("x.1")).await.unwrap());
@@ -168,7 +168,7 @@ fn signed_tokens_survive_a_restart() {
             let refused = raw.with_token(&format!("{token}x")).get("ann/1", false).await.unwrap_err();
             assert_eq!(refused.code(), Code::Unauthenticated);
             let mut ann = connect_as(&url, "ann", ANN_PASSWORD).await.unwrap();
-            assert_eq!(refusal(ann.put("root/1", "y", None).await), denied());
+            assert_eq!(rejection(ann.put("root/1", "y", None).await), denied());
             token
         });
         drop(server);
@@ -218,7 +218,7 @@ fn without_a_type_of_tokens_no_password_is_accepted() {
     runtime().block_on(async {
         let url = lone.spec.client_url();
         set_up(&url).await;
-        let (code, text) = refusal(connect_as(&url, "ann", ANN_PASSWORD).await.map(drop));
+        let (code, text) = rejection(connect_as(&url, "ann", ANN_PASSWORD).await.map(drop));
         assert!(code == Code::InvalidArgument && text.contains("authentication failed"), "{text}");
     });
 }

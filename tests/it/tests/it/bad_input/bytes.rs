@@ -50,7 +50,7 @@ fn send(port: u16, bytes: &[u8]) {
     // The server may close the connection at any time.
     let _sent = stream.write_all(bytes);
     let _closed = stream.shutdown(Shutdown::Write);
-    let _answer = stream.take(100_000).read_to_end(&mut Vec::new());
+    let _response = stream.take(100_000).read_to_end(&mut Vec::new());
 }
 
 #[test]
@@ -103,10 +103,10 @@ fn invalid_requests_on_the_peer_port() {
                 .header("X-Server-Version", "not a version")
                 .send(&[0xff_u8; 4096][..]);
             let get = agent.get(&url).header("X-Etcd-Cluster-ID", cluster_id).header("X-Raft-To", to).call();
-            for (method, answer) in [("POST", post), ("GET", get)] {
+            for (method, response) in [("POST", post), ("GET", get)] {
                 // The server may close the connection instead of refusing the request.
-                let Ok(answer) = answer else { continue };
-                let status = answer.status().as_u16();
+                let Ok(response) = response else { continue };
+                let status = response.status().as_u16();
                 let harmless = path == "raft/probing";
                 assert!(harmless || (400..500).contains(&status), "{method} {path} {cluster_id:?}: {status}");
             }

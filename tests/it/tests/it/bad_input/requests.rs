@@ -96,7 +96,7 @@ fn wrong_methods_messages_and_enum_values() {
             // etcd has no specific error for these values. Any response is correct.
             let compare = Compare { result, target, key: "k".into(), ..Compare::default() };
             let txn = TxnRequest { compare: vec![compare], success: vec![], failure: vec![] };
-            let outcome = kv.txn(txn).await.map(|answer| answer.into_inner().succeeded);
+            let outcome = kv.txn(txn).await.map(|response| response.into_inner().succeeded);
             let refused = outcome.as_ref().err().is_some_and(|status| status.code() == Code::InvalidArgument);
             assert!(outcome.is_ok() || refused, "{result} {target}: {outcome:?}");
         }

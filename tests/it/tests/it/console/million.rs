@@ -46,7 +46,7 @@ fn add_keys(data_dir: &Path, keys: impl Iterator<Item = String>) {
         });
         copied.unwrap();
     }
-    let mark = old.durable_mark();
+    let mark = old.durable_index();
     old.close().unwrap();
     let _took = builder.finish(mark).unwrap();
     fs::rename(larger, path).unwrap();

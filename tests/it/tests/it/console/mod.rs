@@ -26,8 +26,8 @@ fn fill(url: &str, keys: impl Iterator<Item = String>) {
             let put = |key: &String| PutRequest { key: key.clone().into(), ..PutRequest::default() };
             let success =
                 part.iter().map(|key| RequestOp { request: Some(Request::RequestPut(put(key))) }).collect();
-            let answer = client.txn(TxnRequest { success, ..TxnRequest::default() }).await.unwrap();
-            assert!(answer.into_inner().succeeded);
+            let response = client.txn(TxnRequest { success, ..TxnRequest::default() }).await.unwrap();
+            assert!(response.into_inner().succeeded);
         }
     });
 }
@@ -47,8 +47,8 @@ fn the_console_shows_changes_of_the_cluster() {
     let many = (0..50).flat_map(|folder| (0..400).map(move |key| format!("/many/{folder:02}/{key}")));
     fill(&urls[0], many);
     let large = "long text ".repeat(100_000);
-    let answer = ctl.run_with_input(&["put", "large"], &large);
-    assert_eq!(answer.code, Some(0), "{answer:?}");
+    let response = ctl.run_with_input(&["put", "large"], &large);
+    assert_eq!(response.code, Some(0), "{response:?}");
     assert_eq!(ctl.ok(&["put", SCRIPT, "<img src=x onerror=\"document.title='harmed'\">"]), "OK\n");
 
     let (_console, address) = serve(&ctl, &[]);
@@ -121,15 +121,15 @@ fn rejects_other_sites(browser: &mut Browser, other: &str, address: &str) {
         [(other, token, 403), ("null", token, 403), (&console[..console.len() - 1], "", 401)]
     {
         let request = agent.get(format!("{console}api/options")).header("origin", origin);
-        let answer = request.header("x-console-token", token).call().unwrap();
-        assert_eq!(answer.status(), status, "{origin}");
+        let response = request.header("x-console-token", token).call().unwrap();
+        assert_eq!(response.status(), status, "{origin}");
     }
     // Its own page cannot write without --allow-writes.
     let request = agent.post(format!("{console}api/write")).header("origin", &console[..console.len() - 1]);
     let request = request.header("x-console-token", token).content_type("application/json");
-    let mut answer = request.send(r#"{"key": "a2V5", "value": "a2V5", "seen": 0}"#).unwrap();
-    assert_eq!(answer.status(), 403);
-    assert!(answer.body_mut().read_to_string().unwrap().contains("--allow-writes"));
+    let mut response = request.send(r#"{"key": "a2V5", "value": "a2V5", "seen": 0}"#).unwrap();
+    assert_eq!(response.status(), 403);
+    assert!(response.body_mut().read_to_string().unwrap().contains("--allow-writes"));
 }
 
 /// Writes and deletes keys on the page of a console with `--allow-writes`.

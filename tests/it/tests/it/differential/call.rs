@@ -20,7 +20,7 @@ pub(super) const NOBODY: Actor = "nobody";
 pub(super) const LIAR: Actor = "liar";
 
 /// The result of a call: the response without ids, or the code and text of the error.
-pub(super) type Outcome = Result<Answer, (Code, String)>;
+pub(super) type Outcome = Result<Reply, (Code, String)>;
 
 /// One of the two servers, with the tokens of all users.
 pub(super) struct Side {
@@ -40,32 +40,32 @@ macro_rules! calls {
 
         /// The response.
         #[derive(Debug, Clone, PartialEq)]
-        pub(super) enum Answer {
+        pub(super) enum Reply {
             $($name($response),)*
             KeepAlive(pb::LeaseKeepAliveResponse),
         }
 
         impl Side {
             pub(super) async fn call(&self, actor: Actor, call: &Call) -> Outcome {
-                let answer = match call {
+                let response = match call {
                     $(Call::$name(request) => {
-                        let answer = $client::new(self.channel.clone())
+                        let response = $client::new(self.channel.clone())
                             .max_decoding_message_size(64 << 20)
                             .$method(self.request(actor, request.clone()))
                             .await;
-                        answer.map(|answer| Answer::$name(answer.into_inner()))
+                        response.map(|response| Reply::$name(response.into_inner()))
                     })*
-                    Call::KeepAlive(request) => self.keep_alive(actor, *request).await.map(Answer::KeepAlive),
+                    Call::KeepAlive(request) => self.keep_alive(actor, *request).await.map(Reply::KeepAlive),
                 };
-                answer.map(Answer::without_ids).map_err(refusal)
+                response.map(Reply::without_ids).map_err(rejection)
             }
         }
 
-        impl Answer {
+        impl Reply {
             fn header(&mut self) -> Option<&mut pb::ResponseHeader> {
                 match self {
-                    $(Self::$name(answer) => answer.header.as_mut(),)*
-                    Self::KeepAlive(answer) => answer.header.as_mut(),
+                    $(Self::$name(response) => response.header.as_mut(),)*
+                    Self::KeepAlive(response) => response.header.as_mut(),
                 }
             }
         }
@@ -123,8 +123,8 @@ impl Side {
     /// Logs in and stores the token.
     pub(super) async fn log_in(&mut self, actor: Actor, password: &str) -> Result<(), (Code, String)> {
         let request = pb::AuthenticateRequest { name: actor.to_owned(), password: password.to_owned() };
-        let answer = AuthClient::new(self.channel.clone()).authenticate(Request::new(request)).await;
-        let token = answer.map_err(refusal)?.into_inner().token;
+        let response = AuthClient::new(self.channel.clone()).authenticate(Request::new(request)).await;
+        let token = response.map_err(rejection)?.into_inner().token;
         assert!(!token.is_empty(), "{} returned an empty token", self.url);
         self.tokens.insert(actor, token);
         Ok(())
@@ -136,13 +136,13 @@ impl Side {
         request: pb::LeaseKeepAliveRequest,
     ) -> Result<pb::LeaseKeepAliveResponse, Status> {
         let request = self.request(actor, tokio_stream::once(request));
-        let mut answers =
+        let mut responses =
             LeaseClient::new(self.channel.clone()).lease_keep_alive(request).await?.into_inner();
-        answers.message().await?.ok_or_else(|| Status::ok("no answer"))
+        responses.message().await?.ok_or_else(|| Status::ok("no answer"))
     }
 }
 
-impl Answer {
+impl Reply {
     /// Returns the revision of the store in the response header.
     pub(super) fn revision(mut self) -> i64 {
         self.header().map_or(0, |header| header.revision)
@@ -155,17 +155,18 @@ impl Answer {
         }
         match &mut self {
             // The server has chosen this id.
-            Self::Grant(answer) if answer.id > super::generate::LAST_LEASE => answer.id = i64::MAX,
-            Self::Leases(answer) => {
-                let chosen = answer.leases.iter_mut().filter(|lease| lease.id > super::generate::LAST_LEASE);
+            Self::Grant(response) if response.id > super::generate::LAST_LEASE => response.id = i64::MAX,
+            Self::Leases(response) => {
+                let chosen =
+                    response.leases.iter_mut().filter(|lease| lease.id > super::generate::LAST_LEASE);
                 chosen.for_each(|lease| lease.id = i64::MAX);
             }
-            Self::TimeToLive(answer) => {
+            Self::TimeToLive(response) => {
                 // All leases are longer than this.
-                if (0..900).contains(&(answer.granted_ttl - answer.ttl)) {
-                    answer.ttl = answer.granted_ttl;
+                if (0..900).contains(&(response.granted_ttl - response.ttl)) {
+                    response.ttl = response.granted_ttl;
                 }
-                answer.keys.sort();
+                response.keys.sort();
             }
             _ => {}
         }
@@ -173,6 +174,6 @@ impl Answer {
     }
 }
 
-fn refusal(status: Status) -> (Code, String) {
+fn rejection(status: Status) -> (Code, String) {
     (status.code(), status.message().to_owned())
 }

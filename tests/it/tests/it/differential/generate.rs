@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{Rng as _, SeedableRng as _};
 
-use super::call::{Actor, Answer, Call, LIAR, NOBODY, Outcome};
+use super::call::{Actor, Call, LIAR, NOBODY, Outcome, Reply};
 use super::requests::{self, Known};
 use super::watching::{STREAMS, Watching};
 
@@ -114,12 +114,12 @@ impl Generator {
     }
 
     pub(super) fn learn(&mut self, step: &Step, outcome: &Outcome) {
-        let (Step::Call(_, call), Ok(answer)) = (step, outcome) else { return };
-        self.known.revision = self.known.revision.max(answer.clone().revision());
-        match (call, answer) {
+        let (Step::Call(_, call), Ok(response)) = (step, outcome) else { return };
+        self.known.revision = self.known.revision.max(response.clone().revision());
+        match (call, response) {
             (Call::Compact(request), _) => self.known.compacted = request.revision,
-            (Call::Grant(_), Answer::Grant(answer)) if answer.id <= LAST_LEASE => {
-                self.known.leases.push(answer.id)
+            (Call::Grant(_), Reply::Grant(response)) if response.id <= LAST_LEASE => {
+                self.known.leases.push(response.id)
             }
             (Call::Revoke(request), _) => self.known.leases.retain(|id| *id != request.id),
             (Call::AuthEnable(_), _) => {

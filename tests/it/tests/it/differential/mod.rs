@@ -130,8 +130,8 @@ impl Run {
                 *told += &format!("\n    {outcome:?}");
                 told.truncate(2000);
                 self.generator.learn(&step, &outcome);
-                if let Ok(answer) = outcome {
-                    self.watching.follow(answer.revision()).await?;
+                if let Ok(response) = outcome {
+                    self.watching.follow(response.revision()).await?;
                     match call {
                         Call::Compact(request) => self.watching.compacted = request.revision,
                         Call::AuthDisable(_) => self.watching.close_with_tokens(),

@@ -8,7 +8,7 @@ use etcd_proto::etcdserverpb::response_op::Response;
 use etcd_proto::etcdserverpb::{self as pb, WatchCreateRequest, WatchResponse};
 use tonic::Code;
 
-use super::call::{Actor, Answer, Call, LIAR, Outcome};
+use super::call::{Actor, Call, LIAR, Outcome, Reply};
 
 /// The index of Go's etcd.
 pub(super) const THEIRS: usize = 1;
@@ -131,19 +131,19 @@ fn operations(branch: &[pb::RequestOp]) -> Vec<&Request> {
 /// Returns the response of etcd 3.4, changed to that of later versions.
 pub(super) fn later(call: &Call, ours: &Outcome, mut theirs: Outcome) -> Outcome {
     // Later versions store the hashes of compactions, and return the next one for an older revision.
-    if let (Call::HashKv(asked), Ok(Answer::HashKv(answer)), Err((_, text))) = (call, ours, &theirs)
+    if let (Call::HashKv(asked), Ok(Reply::HashKv(response)), Err((_, text))) = (call, ours, &theirs)
         && text == COMPACTED
-        && (asked.revision..).contains(&answer.hash_revision)
+        && (asked.revision..).contains(&response.hash_revision)
     {
         return ours.clone();
     }
     match (call, &mut theirs) {
-        (Call::HashKv(asked), Ok(Answer::HashKv(theirs))) => {
+        (Call::HashKv(asked), Ok(Reply::HashKv(theirs))) => {
             let now = theirs.header.map_or(0, |header| header.revision);
             theirs.hash_revision = if asked.revision > 0 { asked.revision } else { now };
         }
-        (Call::Range(asked), Ok(Answer::Range(theirs))) => without_leases(asked, theirs),
-        (Call::Txn(asked), Ok(Answer::Txn(theirs))) => without_leases_within(asked, theirs),
+        (Call::Range(asked), Ok(Reply::Range(theirs))) => without_leases(asked, theirs),
+        (Call::Txn(asked), Ok(Reply::Txn(theirs))) => without_leases_within(asked, theirs),
         // Later versions check one operation after another, and in each one the lease before the key. 3.4
         // checks the keys of all puts first.
         (Call::Txn(_), Err((_, text))) if [NO_KEY, NO_LEASE].contains(&text.as_str()) => {
@@ -159,7 +159,7 @@ pub(super) fn later(call: &Call, ours: &Outcome, mut theirs: Outcome) -> Outcome
             }
         }
         // The role root has all permissions. Later versions return this permission.
-        (Call::RoleGet(asked), Ok(Answer::RoleGet(theirs))) if asked.role == "root" => {
+        (Call::RoleGet(asked), Ok(Reply::RoleGet(theirs))) if asked.role == "root" => {
             theirs.perm = vec![Permission { perm_type: 2, key: "".into(), range_end: "\0".into() }];
         }
         _ => {}
@@ -212,8 +212,11 @@ pub(super) fn as_of_3_7(mut theirs: WatchResponse, create: &WatchCreateRequest) 
 }
 
 /// Checks that both responses to a new watcher are equal, except for reasons that 3.4 does not return.
-pub(super) fn same_creation(answers: &[WatchResponse; 2], create: &WatchCreateRequest) -> Result<(), String> {
-    let [ours, theirs] = answers;
+pub(super) fn same_creation(
+    responses: &[WatchResponse; 2],
+    create: &WatchCreateRequest,
+) -> Result<(), String> {
+    let [ours, theirs] = responses;
     let mut expected = theirs.clone();
     if ours.canceled && theirs.canceled {
         expected.cancel_reason.clone_from(&ours.cancel_reason);
@@ -229,6 +232,6 @@ pub(super) fn same_creation(answers: &[WatchResponse; 2], create: &WatchCreateRe
 
 fn is_right_reason(ours: &str, theirs: &str, _create: &WatchCreateRequest) -> bool {
     const REFUSALS: [&str; 3] = [DENIED.1, NO_NAME.1, NO_TOKEN.1];
-    let is_refusal = |text: &str| REFUSALS.iter().any(|refusal| text.ends_with(refusal));
+    let is_refusal = |text: &str| REFUSALS.iter().any(|error| text.ends_with(error));
     ours == theirs || theirs.is_empty() || (theirs.ends_with(DENIED.1) && is_refusal(ours))
 }

@@ -175,9 +175,9 @@ impl Watching {
             return Ok(false);
         }
         self.ask_one(1, slot, request()).await;
-        let answers = [ours, rules::as_of_3_7(self.next(1, slot).await?, create)];
-        rules::same_creation(&answers, create)?;
-        if answers[0].canceled {
+        let responses = [ours, rules::as_of_3_7(self.next(1, slot).await?, create)];
+        rules::same_creation(&responses, create)?;
+        if responses[0].canceled {
             return Ok(false);
         }
         if create.start_revision > 0 && create.start_revision < self.compacted {
@@ -192,7 +192,7 @@ impl Watching {
         }
         let mut watcher = Watcher {
             slot,
-            id: answers[0].watch_id,
+            id: responses[0].watch_id,
             create: create.clone(),
             expected: Vec::new(),
             seen: [0; 2],

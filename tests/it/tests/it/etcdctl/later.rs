@@ -1,6 +1,6 @@
 //! This `etcdctl` has the output of Go's 3.7. This file lists the differences from 3.4 and 3.5.
 
-use etcd_it::Answer;
+use etcd_it::Reply;
 
 use super::script::{AS_ROOT, How};
 
@@ -22,13 +22,13 @@ const LATER: [(&str, &str, &str); 11] = [
 ];
 
 /// Returns whether this `etcdctl` has printed the same as Go's.
-pub(super) fn is_equal(how: How, line: &str, ours: &Answer, theirs: &Answer) -> bool {
+pub(super) fn is_equal(how: How, line: &str, ours: &Reply, theirs: &Reply) -> bool {
     let line = line.strip_prefix(AS_ROOT).unwrap_or(line);
     if ours == theirs || ours.code != theirs.code {
         return ours == theirs;
     }
     if let How::Begins(start) = how {
-        return [ours, theirs].iter().all(|answer| answer.stdout.starts_with(start));
+        return [ours, theirs].iter().all(|response| response.stdout.starts_with(start));
     }
     let is_later =
         LATER.iter().any(|(command, word, _)| super::is_line_of(line, command) && line.contains(word));
@@ -41,8 +41,8 @@ pub(super) fn is_equal(how: How, line: &str, ours: &Answer, theirs: &Answer) -> 
 }
 
 /// The words of an answer as both versions write them, without ids.
-fn words(answer: &Answer) -> Vec<String> {
-    let mut text = format!("{}{}", answer.stdout, answer.stderr);
+fn words(response: &Reply) -> Vec<String> {
+    let mut text = format!("{}{}", response.stdout, response.stderr);
     for (old, new) in [
         ("_", ""),
         // Older tables can have no space between a number and its unit.

@@ -14,7 +14,7 @@ mod v2;
 
 use std::collections::BTreeSet;
 
-use etcd_it::Answer;
+use etcd_it::Reply;
 
 use hide::Replacements;
 use later::is_equal;
@@ -66,16 +66,16 @@ fn compare(version: Version, lines: impl Iterator<Item = (How, String)>) {
     let lines: Vec<(How, String)> = lines.collect();
     let [ours, our_server, our_ctl, go] = sides.each(|side| {
         let hidden = Replacements::of(side);
-        lines.iter().map(|(how, line)| answer(side, &hidden, *how, line)).collect::<Vec<Answer>>()
+        lines.iter().map(|(how, line)| respond(side, &hidden, *how, line)).collect::<Vec<Reply>>()
     });
     let mut different = Vec::new();
     for (at, (how, line)) in lines.iter().enumerate() {
-        let mut check = |what: &str, is_right: bool, ours: &Answer, theirs: &Answer| {
+        let mut check = |what: &str, is_right: bool, ours: &Reply, theirs: &Reply| {
             if !is_right {
                 different.push(format!("{what}: etcdctl {line}\n  ours   {ours:?}\n  theirs {theirs:?}"));
             }
         };
-        check("server", has_answered(*how, &our_server[at], &go[at]), &our_server[at], &go[at]);
+        check("server", has_responded(*how, &our_server[at], &go[at]), &our_server[at], &go[at]);
         for (what, ours, theirs) in [
             ("etcdctl with this server", &ours[at], &our_server[at]),
             ("etcdctl with Go's server", &our_ctl[at], &go[at]),
@@ -87,7 +87,7 @@ fn compare(version: Version, lines: impl Iterator<Item = (How, String)>) {
 }
 
 /// Returns whether this server has answered Go's `etcdctl` as Go's server has.
-fn has_answered(how: How, ours: &Answer, theirs: &Answer) -> bool {
+fn has_responded(how: How, ours: &Reply, theirs: &Reply) -> bool {
     match how {
         How::Same | How::Shape | How::AnyOrder => ours == theirs,
         How::Begins(start) => ours.code == theirs.code && ours.stdout.starts_with(start),
@@ -96,16 +96,16 @@ fn has_answered(how: How, ours: &Answer, theirs: &Answer) -> bool {
 }
 
 /// Returns the output of one line of the script, without values that are different in two clusters.
-fn answer(side: &Side, hidden: &Replacements, how: How, line: &str) -> Answer {
+fn respond(side: &Side, hidden: &Replacements, how: How, line: &str) -> Reply {
     let line = hidden.fill(line, side);
     let (command, input) = line.split_once(" < ").unwrap_or((&line, ""));
     let words: Vec<&str> = command.split(' ').map(|word| if word == "''" { "" } else { word }).collect();
     let output = side.ctl.output(&words, &input.replace("\\n", "\n"));
     let message = Some(&output.stdout).filter(|text| !text.is_empty() && command.contains("=protobuf"));
     let message = message.and_then(|bytes| protobuf::describe(bytes));
-    let mut answer = Answer::from(output);
-    answer.stdout = message.unwrap_or(answer.stdout);
-    for text in [&mut answer.stdout, &mut answer.stderr] {
+    let mut response = Reply::from(output);
+    response.stdout = message.unwrap_or(response.stdout);
+    for text in [&mut response.stdout, &mut response.stderr] {
         *text = hidden.hide(text);
         match how {
             How::Shape => *text = hide::numbers(text),
@@ -118,5 +118,5 @@ fn answer(side: &Side, hidden: &Replacements, how: How, line: &str) -> Answer {
             _ => {}
         }
     }
-    answer
+    response
 }

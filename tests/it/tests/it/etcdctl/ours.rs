@@ -42,10 +42,10 @@ fn endpoints_that_are_dead_or_silent_fail_no_command() {
     assert_eq!(ctl.ok(&["get", "k"]), "k\n8\n");
 
     let alone = Ctl::ours(&[&dead]);
-    let answer = alone.run(&["get", "k", "--command-timeout=1s"]);
+    let response = alone.run(&["get", "k", "--command-timeout=1s"]);
     let reason = format!("cannot connect to {dead}: connection refused\n");
     assert_eq!(
-        (answer.code, answer.stderr),
+        (response.code, response.stderr),
         (Some(1), format!("{reason}Error: context deadline exceeded\n"))
     );
 
@@ -111,12 +111,12 @@ fn commands_that_came_after_3_4() {
         ("completion fish", 0, "# Print an optspec"),
         ("version", 0, "etcdctl version: 3.7."),
     ] {
-        let answer = ctl.run(&line.split(' ').collect::<Vec<_>>());
-        let text = answer.stdout + &answer.stderr;
+        let response = ctl.run(&line.split(' ').collect::<Vec<_>>());
+        let text = response.stdout + &response.stderr;
         assert!(
-            answer.code == Some(code) && text.starts_with(said),
+            response.code == Some(code) && text.starts_with(said),
             "etcdctl {line}: {:?} {text}",
-            answer.code
+            response.code
         );
     }
 }

@@ -33,11 +33,11 @@ fn check_with(program: PathBuf) {
 }
 
 fn check_data_scale(ctl: &Ctl) {
-    let answer = ctl.run(&["check", "datascale", "--load=s", "--auto-compact"]);
+    let response = ctl.run(&["check", "datascale", "--load=s", "--auto-compact"]);
     let start = "Start data scale check for work load [10000 key-value pairs, 1024 bytes per key-value, 50 concurrent clients].";
-    assert!(answer.stdout.starts_with(start), "{answer:?}");
-    assert_eq!(answer.code, Some(0), "{answer:?}");
-    assert!(answer.stdout.contains("PASS: Approximate system memory used : "), "{answer:?}");
+    assert!(response.stdout.starts_with(start), "{response:?}");
+    assert_eq!(response.code, Some(0), "{response:?}");
+    assert!(response.stdout.contains("PASS: Approximate system memory used : "), "{response:?}");
     assert!(ctl.ok(&["get", "/etcdctl-check-datascale/", "--prefix", "--keys-only"]).is_empty());
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-use etcd_it::{Answer, DEADLINE, foreign, is_go_3_4, server};
+use etcd_it::{DEADLINE, Reply, foreign, is_go_3_4, server};
 use etcd_testkit::wait_until;
 use serde_json::Value;
 
@@ -133,15 +133,15 @@ fn two() -> Option<[Side; 2]> {
 }
 
 /// Returns the output of one line of the script, without values that are different in two clusters.
-fn answer(side: &Side, hidden: &Replacements, line: &str) -> Answer {
+fn respond(side: &Side, hidden: &Replacements, line: &str) -> Reply {
     let line = hidden.fill(line, side);
     let (command, input) = line.split_once(" < ").unwrap_or((&line, ""));
     let words: Vec<&str> = command.split(' ').collect();
-    let mut answer = side.ctl.v2().run_with_input(&words, input);
-    for text in [&mut answer.stdout, &mut answer.stderr] {
+    let mut response = side.ctl.v2().run_with_input(&words, input);
+    for text in [&mut response.stdout, &mut response.stderr] {
         *text = hidden.hide(text).split_inclusive('\n').map(without_new_id).collect();
     }
-    answer
+    response
 }
 
 /// Removes the id of a new member, which depends on the time. Its position in a list depends on it too.
@@ -159,13 +159,13 @@ fn without_new_id(line: &str) -> String {
 
 /// Returns whether a missing feature was refused with a clear error. One command does not print the texts of
 /// servers.
-fn is_refused(line: &str, answer: &Answer) -> bool {
+fn is_refused(line: &str, response: &Reply) -> bool {
     let reason = if line == "role list" {
         "unexpected status code 404"
     } else {
         "etcdserver: users and roles of the v2 API are not supported, use those of the v3 API (ETCDCTL_API=3)"
     };
-    answer.code == Some(1) && answer.stderr.contains(reason)
+    response.code == Some(1) && response.stderr.contains(reason)
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn v2_commands_have_the_output_of_a_real_etcd() {
     let hidden = sides.each_ref().map(Replacements::of);
     let mut different = Vec::new();
     for (how, line) in LINES {
-        let [ours, theirs] = [0, 1].map(|side| answer(&sides[side], &hidden[side], line));
+        let [ours, theirs] = [0, 1].map(|side| respond(&sides[side], &hidden[side], line));
         let is_right = match how {
             Same => ours == theirs,
             Refused => is_refused(line, &ours),

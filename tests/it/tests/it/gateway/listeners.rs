@@ -53,16 +53,19 @@ fn browsers_and_host_names() {
     let lone = SingleMember::new();
     let _server = lone.start_with(&["--cors=http://a.example:81", "--host-whitelist=localhost,127.0.0.1"]);
     let Some(curl) = Curl::new(lone.spec.client_url()) else { return };
-    let (status, answer) = curl.run(&["--include", "-H", "Origin: http://a.example:81"], "/version", "");
+    let (status, response) = curl.run(&["--include", "-H", "Origin: http://a.example:81"], "/version", "");
     assert_eq!(status, 200);
-    assert!(answer.to_lowercase().contains("access-control-allow-origin: http://a.example:81"), "{answer}");
-    let (status, answer) = curl.run(&["--include", "-H", "Origin: http://b.example:81"], "/version", "");
+    assert!(
+        response.to_lowercase().contains("access-control-allow-origin: http://a.example:81"),
+        "{response}"
+    );
+    let (status, response) = curl.run(&["--include", "-H", "Origin: http://b.example:81"], "/version", "");
     assert_eq!(status, 200);
-    assert!(!answer.to_lowercase().contains("access-control-allow-origin"), "{answer}");
+    assert!(!response.to_lowercase().contains("access-control-allow-origin"), "{response}");
     assert_eq!(curl.run(&["-X", "OPTIONS"], "/v3/kv/range", ""), (200, String::new()));
-    let (status, answer) = curl.run(&["-H", "Host: evil.example"], "/version", "");
+    let (status, response) = curl.run(&["-H", "Host: evil.example"], "/version", "");
     assert_eq!(status, 421);
-    assert!(answer.contains("CVE-2018-5702") && answer.contains("--host-whitelist"), "{answer}");
+    assert!(response.contains("CVE-2018-5702") && response.contains("--host-whitelist"), "{response}");
 }
 
 #[test]

@@ -84,13 +84,13 @@ fn a_socket_can_belong_to_a_user() {
         &["auth", "enable"],
     ] {
         // The role `root` exists already in later versions.
-        let _answer = ctl.run(command);
+        let _response = ctl.run(command);
     }
     let url = format!("{}/v3/auth/authenticate", lone.spec.client_url());
     let login = json!({"name": "root", "password": "secret"}).to_string();
-    let answer = ureq::post(&url).send(&login).unwrap().body_mut().read_to_string().unwrap();
-    let answer: Value = serde_json::from_str(&answer).unwrap();
-    let protocols = format!("Bearer, {}", answer["token"].as_str().unwrap());
+    let response = ureq::post(&url).send(&login).unwrap().body_mut().read_to_string().unwrap();
+    let response: Value = serde_json::from_str(&response).unwrap();
+    let protocols = format!("Bearer, {}", response["token"].as_str().unwrap());
     runtime().block_on(async {
         let create = json!({"create_request": {"key": "YQ=="}});
         let mut watch =

@@ -97,8 +97,8 @@ async fn read(reader: usize, urls: Vec<String>, shared: Arc<Shared>) {
         }
         let known = shared.known.load(Ordering::SeqCst);
         match clients[turn % members].get(KEY, None).await {
-            Ok(answer) => {
-                let number = answer.kvs().first().map_or(0, |kv| kv.value_str().unwrap().parse().unwrap());
+            Ok(response) => {
+                let number = response.kvs().first().map_or(0, |kv| kv.value_str().unwrap().parse().unwrap());
                 let url = &urls[turn % members];
                 assert!(
                     number >= known,

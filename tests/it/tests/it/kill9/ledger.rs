@@ -110,7 +110,7 @@ async fn read_all(url: &str) -> BTreeMap<String, String> {
     let mut client = Client::connect([url], None).await.unwrap();
     // Linearizable, because another member may have acknowledged the last put. The data is still that of this member.
     let options = GetOptions::new().with_prefix();
-    let answer = client.get("writer", Some(options)).await.unwrap();
+    let response = client.get("writer", Some(options)).await.unwrap();
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
-    answer.kvs().iter().map(|kv| (text(kv.key()), text(kv.value()))).collect()
+    response.kvs().iter().map(|kv| (text(kv.key()), text(kv.value()))).collect()
 }

@@ -12,9 +12,9 @@ async fn connect(url: &str) -> Client {
 }
 
 /// Returns the pairs as text: `key=value`, separated by spaces.
-fn pairs(answer: &GetResponse) -> String {
+fn pairs(response: &GetResponse) -> String {
     let pairs =
-        answer.kvs().iter().map(|kv| format!("{}={}", kv.key_str().unwrap(), kv.value_str().unwrap()));
+        response.kvs().iter().map(|kv| format!("{}={}", kv.key_str().unwrap(), kv.value_str().unwrap()));
     pairs.collect::<Vec<_>>().join(" ")
 }
 
@@ -59,9 +59,9 @@ fn ranges_with_every_option() {
                 (all().with_revision(first + 2), "a=4 b=3", 2, false),
             ] {
                 let shown = format!("{options:?}");
-                let answer = client.get("", Some(options)).await.unwrap();
+                let response = client.get("", Some(options)).await.unwrap();
                 assert_eq!(
-                    (&*pairs(&answer), answer.count(), answer.more()),
+                    (&*pairs(&response), response.count(), response.more()),
                     (expected, count, more),
                     "{shown}"
                 );
@@ -73,8 +73,8 @@ fn ranges_with_every_option() {
                 ("d", GetOptions::new().with_range("b"), ""),
                 ("d", GetOptions::new().with_range("d"), ""),
             ] {
-                let answer = client.get(key, Some(options)).await.unwrap();
-                assert_eq!(pairs(&answer), expected, "{key}");
+                let response = client.get(key, Some(options)).await.unwrap();
+                assert_eq!(pairs(&response), expected, "{key}");
             }
             let deleted = client.delete("", Some(DeleteOptions::new().with_all_keys().with_prev_key())).await;
             let deleted = deleted.unwrap();
@@ -115,9 +115,9 @@ fn puts_and_transactions() {
                     TxnOp::get("inner", None),
                     TxnOp::delete("other", Some(DeleteOptions::new().with_prev_key())),
                 ]);
-            let answer = client.txn(outer.clone()).await.unwrap();
-            assert!(answer.succeeded());
-            let responses = answer.op_responses();
+            let response = client.txn(outer.clone()).await.unwrap();
+            assert!(response.succeeded());
+            let responses = response.op_responses();
             let [put, inner, get, delete] = &responses[..] else { panic!("{responses:?}") };
             assert!(matches!(put, TxnOpResponse::Put(_)));
             let TxnOpResponse::Txn(inner) = inner else { panic!("{inner:?}") };

@@ -53,11 +53,11 @@ fn a_member_returns_the_writes_of_another() {
     assert_eq!(writer.ok(&["put", "k", "v2"]), "OK\n");
     for url in &urls {
         let ctl = Ctl::new(&[url]).expect("etcdctl is installed");
-        let answer = ctl.json(&["get", "k"]);
+        let response = ctl.json(&["get", "k"]);
         let pair =
             json!({"key": "aw==", "value": "djI=", "create_revision": 2, "mod_revision": 3, "version": 2});
-        assert_eq!((&answer["kvs"], &answer["count"]), (&json!([pair]), &json!(1)), "{answer}");
-        assert_eq!(answer["header"]["revision"], 3);
+        assert_eq!((&response["kvs"], &response["count"]), (&json!([pair]), &json!(1)), "{response}");
+        assert_eq!(response["header"]["revision"], 3);
         assert_eq!(ctl.ok(&["get", "k", "--rev=2"]), "k\nv1\n");
         assert_eq!(
             ctl.json(&["get", "", "--from-key", "--limit=1"])["more"],
@@ -103,9 +103,9 @@ fn txn_from_standard_input() {
         let Some(ctl) = Ctl::new(&[url]) else { return };
         assert_eq!(ctl.ok(&["put", "b", "2"]), "OK\n");
         let txn = |arguments: &[&str], input: &str| {
-            let answer = ctl.run_with_input(arguments, input);
-            assert_eq!(answer.code, Some(0), "{input:?}: {answer:?}");
-            answer.stdout
+            let response = ctl.run_with_input(arguments, input);
+            assert_eq!(response.code, Some(0), "{input:?}: {response:?}");
+            response.stdout
         };
         let equal = "value(\"b\") = \"2\"\n\nput d 4\nget b\n\nput d 5\n\n";
         assert_eq!(txn(&["txn"], equal), "SUCCESS\n\nOK\n\nb\n2\n");
@@ -114,8 +114,8 @@ fn txn_from_standard_input() {
         let later = "mod(\"b\") > \"1000000\"\nversion(\"b\") > \"0\"\n\nput d 5\n\nget d\ndel d\ndel d\n\n";
         assert_eq!(txn(&["txn"], later), "FAILURE\n\nd\n4\n\n1\n\n0\n");
         let twice = "\nput d 1\nput d 2\n\n\n";
-        let answer = ctl.run_with_input(&["txn"], twice);
-        assert_eq!(answer.stderr, "Error: etcdserver: duplicate key given in txn request\n");
+        let response = ctl.run_with_input(&["txn"], twice);
+        assert_eq!(response.stderr, "Error: etcdserver: duplicate key given in txn request\n");
         assert_eq!(ctl.ok(&["get", "d"]), "", "a refused txn writes nothing");
         assert_eq!(ctl.ok(&["del", "b"]), "1\n");
     }

@@ -17,13 +17,13 @@ fn status<T: std::fmt::Debug>(outcome: Result<T, Error>) -> (Code, String) {
 
 async fn time_to_live(client: &mut Client, id: i64) -> (i64, i64, Vec<String>) {
     let options = LeaseTimeToLiveOptions::new().with_keys();
-    let answer = client.lease_time_to_live(id, Some(options)).await.unwrap();
+    let response = client.lease_time_to_live(id, Some(options)).await.unwrap();
     let mut keys: Vec<_> =
-        answer.keys().iter().map(|key| String::from_utf8_lossy(key).into_owned()).collect();
+        response.keys().iter().map(|key| String::from_utf8_lossy(key).into_owned()).collect();
     if is_go_3_4() {
         keys.sort_unstable();
     }
-    (answer.ttl(), answer.granted_ttl(), keys)
+    (response.ttl(), response.granted_ttl(), keys)
 }
 
 #[test]
@@ -49,12 +49,12 @@ fn a_lease_is_the_same_on_every_member() {
             let (ttl, granted, keys) = time_to_live(client, id).await;
             assert!((1..=600).contains(&ttl) && granted == 600, "{ttl} {granted}");
             assert_eq!(keys, ["a", "b", "c"]);
-            let (mut keeper, mut answers) = client.lease_keep_alive(id).await.unwrap();
+            let (mut keeper, mut responses) = client.lease_keep_alive(id).await.unwrap();
             for _ in 0..3 {
                 keeper.keep_alive().await.unwrap();
-                let answer = answers.message().await.unwrap().unwrap();
-                assert_eq!((answer.id(), answer.ttl()), (id, 600));
-                assert!(answer.header().unwrap().revision() >= revision);
+                let response = responses.message().await.unwrap().unwrap();
+                assert_eq!((response.id(), response.ttl()), (id, 600));
+                assert!(response.header().unwrap().revision() >= revision);
             }
             let leases = client.leases().await.unwrap();
             assert_eq!(leases.leases().iter().map(|lease| lease.id()).collect::<Vec<_>>(), [id]);
@@ -96,11 +96,11 @@ fn a_burst_of_renewals_on_one_stream() {
             let mut client = LeaseClient::connect(url).await.unwrap();
             let requests: Vec<_> = (1..=BURST).map(|id| LeaseKeepAliveRequest { id }).collect();
             let requests = futures_util::stream::iter(requests);
-            let mut answers = client.lease_keep_alive(requests).await.unwrap().into_inner();
+            let mut responses = client.lease_keep_alive(requests).await.unwrap().into_inner();
             let mut expected = 1;
-            while let Some(answer) = answers.message().await.unwrap() {
+            while let Some(response) = responses.message().await.unwrap() {
                 let ttl = if expected % 1000 == 1 { TTL } else { 0 };
-                assert_eq!((answer.id, answer.ttl), (expected, ttl));
+                assert_eq!((response.id, response.ttl), (expected, ttl));
                 expected += 1;
             }
             assert_eq!(expected, BURST + 1, "the stream ends after the last request");

@@ -72,12 +72,12 @@ impl Keeper {
     pub(super) async fn renew(&mut self, client: &mut Client, id: i64) -> Result<(), ()> {
         let asked = Instant::now();
         // A member that is stopped or has no leader cannot renew leases.
-        let Ok((mut keeper, mut answers)) = client.lease_keep_alive(id).await else { return Ok(()) };
+        let Ok((mut keeper, mut responses)) = client.lease_keep_alive(id).await else { return Ok(()) };
         if keeper.keep_alive().await.is_err() {
             return Ok(());
         }
-        let Ok(Some(answer)) = answers.message().await else { return Ok(()) };
-        if answer.ttl() > 0 {
+        let Ok(Some(response)) = responses.message().await else { return Ok(()) };
+        if response.ttl() > 0 {
             self.renewed = asked;
             return Ok(());
         }

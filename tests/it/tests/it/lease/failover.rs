@@ -81,10 +81,10 @@ fn leases_survive_a_restart_of_all_members() {
             runtime.block_on(async {
                 let mut client = Client::connect([&url], None).await.map_err(|error| error.to_string())?;
                 let options = LeaseTimeToLiveOptions::new().with_keys();
-                let answer = client.lease_time_to_live(long, Some(options)).await;
-                let answer = answer.map_err(|error| error.to_string())?;
-                assert_eq!(answer.keys(), [b"long/a".to_vec(), b"long/b".to_vec()]);
-                assert_eq!(answer.granted_ttl(), 600);
+                let response = client.lease_time_to_live(long, Some(options)).await;
+                let response = response.map_err(|error| error.to_string())?;
+                assert_eq!(response.keys(), [b"long/a".to_vec(), b"long/b".to_vec()]);
+                assert_eq!(response.granted_ttl(), 600);
                 Ok(())
             })
         })

@@ -63,11 +63,11 @@ fn unread_keys_of_leases_use_little_memory() {
 
 /// Returns the duration of some renewals, one after another.
 async fn renew(client: &mut Client, id: i64) -> Duration {
-    let (mut keeper, mut answers) = client.lease_keep_alive(id).await.unwrap();
+    let (mut keeper, mut responses) = client.lease_keep_alive(id).await.unwrap();
     let begun = Instant::now();
     for _ in 0..200 {
         keeper.keep_alive().await.unwrap();
-        assert!(answers.message().await.unwrap().unwrap().ttl() > 0);
+        assert!(responses.message().await.unwrap().unwrap().ttl() > 0);
     }
     begun.elapsed()
 }

@@ -24,13 +24,13 @@ fn without_a_leader_streams_that_require_one_end() {
         requests.send(LeaseKeepAliveRequest { id }).await.unwrap();
         let mut request = Request::new(ReceiverStream::new(receiver));
         request.metadata_mut().insert("hasleader", MetadataValue::from_static("true"));
-        let mut answers = client.lease_keep_alive(request).await.unwrap().into_inner();
-        let answer = answers.message().await.unwrap().unwrap();
-        assert_eq!((answer.id, answer.ttl), (id, 600));
+        let mut responses = client.lease_keep_alive(request).await.unwrap().into_inner();
+        let response = responses.message().await.unwrap().unwrap();
+        assert_eq!((response.id, response.ttl), (id, 600));
         cluster.kill(leader).unwrap();
         cluster.kill((leader + 2) % 3).unwrap();
         // No request is sent. So the stream itself ends, not a renewal.
-        let ended = tokio::time::timeout(DEADLINE, answers.message()).await.expect("an end in time");
+        let ended = tokio::time::timeout(DEADLINE, responses.message()).await.expect("an end in time");
         let ended = ended.unwrap_err();
         assert_eq!((ended.code(), ended.message()), (Code::Unavailable, "etcdserver: no leader"));
         drop(requests);

@@ -34,8 +34,8 @@ async fn grant(channel: Channel, first: i64, step: usize, count: i64, end: Insta
 
 async fn remaining_leases(url: &str) -> Result<usize, String> {
     let mut client = LeaseClient::connect(url.to_owned()).await.map_err(|error| error.to_string())?;
-    let answer = client.lease_leases(LeaseLeasesRequest {}).await.map_err(|error| error.to_string())?;
-    Ok(answer.into_inner().leases.len())
+    let response = client.lease_leases(LeaseLeasesRequest {}).await.map_err(|error| error.to_string())?;
+    Ok(response.into_inner().leases.len())
 }
 
 #[test]

@@ -68,7 +68,7 @@ impl Clients {
     }
 
     /// Waits until `more` further operations have ended.
-    pub(super) fn wait_for_answers(&self, more: usize) {
+    pub(super) fn wait_for_responses(&self, more: usize) {
         wait_for_more("answer", more, || self.shared.answered.load(Ordering::Relaxed));
     }
 
@@ -182,23 +182,23 @@ impl Op {
 async fn send(client: &mut KvClient<Channel>, op: Op) -> Result<Output, Status> {
     match op {
         Op::Get(key) => {
-            let answer = client.range(range(key)).await?.into_inner();
-            Ok(output(answer.header, vec![answer.kvs.first().map(pair)], false))
+            let response = client.range(range(key)).await?.into_inner();
+            Ok(output(response.header, vec![response.kvs.first().map(pair)], false))
         }
         Op::Put(key, value) => {
-            let answer = client.put(put(key, value)).await?.into_inner();
-            Ok(output(answer.header, vec![answer.prev_kv.as_ref().map(pair)], true))
+            let response = client.put(put(key, value)).await?.into_inner();
+            Ok(output(response.header, vec![response.prev_kv.as_ref().map(pair)], true))
         }
         Op::Delete(key) => {
             let request =
                 DeleteRangeRequest { key: name(key), prev_kv: true, ..DeleteRangeRequest::default() };
-            let answer = client.delete_range(request).await?.into_inner();
-            Ok(output(answer.header, vec![answer.prev_kvs.first().map(pair)], answer.deleted > 0))
+            let response = client.delete_range(request).await?.into_inner();
+            Ok(output(response.header, vec![response.prev_kvs.first().map(pair)], response.deleted > 0))
         }
         Op::Swap { key, other, modified, value } => {
-            let answer = client.txn(swap(key, other, modified, value)).await?.into_inner();
-            let pairs = answer.responses.iter().map(pair_of).collect();
-            Ok(output(answer.header, pairs, answer.succeeded))
+            let response = client.txn(swap(key, other, modified, value)).await?.into_inner();
+            let pairs = response.responses.iter().map(pair_of).collect();
+            Ok(output(response.header, pairs, response.succeeded))
         }
     }
 }

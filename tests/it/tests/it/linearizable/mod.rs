@@ -22,11 +22,11 @@ const FAULTS: usize = 6;
 fn responses_are_linearizable_while_members_are_killed_and_paused() {
     let mut load = Load::start(cluster(3).argument("--snapshot-count=300"));
     for number in 0..FAULTS {
-        let answers = load.random.random_range(1..60);
-        load.clients.wait_for_answers(answers);
+        let responses = load.random.random_range(1..60);
+        load.clients.wait_for_responses(responses);
         stop_for_a_while(&mut load, number);
     }
-    load.clients.wait_for_answers(60);
+    load.clients.wait_for_responses(60);
     load.judge();
 }
 
@@ -42,7 +42,7 @@ fn watches_through_the_proxy_keep_their_guarantees() {
     for member in 0..3 {
         load.watchers.wait_for_progress(10);
         load.cluster.stop(member).unwrap();
-        load.clients.wait_for_answers(30);
+        load.clients.wait_for_responses(30);
         load.cluster.start(member).unwrap();
         load.cluster.wait_for_health(member).unwrap();
     }
@@ -58,11 +58,11 @@ fn stop_for_a_while(load: &mut Load, number: usize) {
     let meanwhile = random.random_range(1..80);
     if random.random_bool(0.5) {
         cluster.pause(victim).unwrap();
-        clients.wait_for_answers(meanwhile);
+        clients.wait_for_responses(meanwhile);
         cluster.resume(victim).unwrap();
     } else {
         cluster.kill(victim).unwrap();
-        clients.wait_for_answers(meanwhile);
+        clients.wait_for_responses(meanwhile);
         cluster.start(victim).unwrap();
         cluster.wait_for_health(victim).unwrap();
     }

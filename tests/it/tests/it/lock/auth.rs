@@ -3,7 +3,7 @@
 use etcd_it::{cluster, is_go_3_4, runtime, start};
 use tonic::Code;
 
-use super::{Services, grant, observed, refusal, text, wait_for_keys_of};
+use super::{Services, grant, observed, rejection, text, wait_for_keys_of};
 use crate::auth::raw::Raw;
 use crate::auth::{ANN_PASSWORD, ROOT_PASSWORD, connect_as, set_up, wait_for_token_expiry};
 
@@ -85,7 +85,7 @@ fn locks_use_the_permissions_of_the_caller() {
             ann.proclaim(Some(elected.clone()), "y").await.unwrap();
             assert_eq!(observed(&mut stream).await.0, "y");
             ann.resign(Some(elected)).await.unwrap();
-            let refused = refusal(ann.lock("all/l", lease).await);
+            let refused = rejection(ann.lock("all/l", lease).await);
             assert_eq!(refused, (Code::Unknown, "etcdserver: permission denied".to_owned()));
         }
     });

@@ -4,7 +4,7 @@ use etcd_client::{ProclaimOptions, ResignOptions};
 use etcd_it::{cluster, is_go_3_4, runtime, start};
 use etcd_proto::v3electionpb::LeaderKey;
 
-use super::{Services, bytes, grant, observed, refusal, text, unknown, wait_for_keys};
+use super::{Services, bytes, grant, observed, rejection, text, unknown, wait_for_keys};
 use crate::load::connect;
 
 const NOT_LEADER: &str = "election: not leader";
@@ -15,7 +15,7 @@ fn a_leader_proclaims_and_resigns() {
     runtime().block_on(async {
         for url in cluster.client_urls() {
             let (mut client, mut services) = (connect(&url).await, Services::connect(&url).await);
-            assert_eq!(refusal(services.leader("e").await), unknown("election: no leader"));
+            assert_eq!(rejection(services.leader("e").await), unknown("election: no leader"));
             let lease = grant(&mut client, 0x7abc).await;
             let elected = services.campaign("e", lease, "one").await.unwrap();
             let (header, key) = (elected.header.unwrap(), elected.leader.unwrap());
@@ -37,13 +37,13 @@ fn a_leader_proclaims_and_resigns() {
             assert_eq!((text(&kv.value), kv.create_revision, kv.mod_revision), ("three", rev, rev + 2));
 
             let another = LeaderKey { rev: rev + 1, ..key.clone() };
-            assert_eq!(refusal(services.proclaim(Some(another.clone()), "x").await), unknown(NOT_LEADER));
+            assert_eq!(rejection(services.proclaim(Some(another.clone()), "x").await), unknown(NOT_LEADER));
             // Resigning without being the leader has no effect.
             assert_eq!(services.resign(Some(another)).await.unwrap().revision, rev + 2);
             assert_eq!(services.leader("e").await.unwrap().kv.unwrap().mod_revision, rev + 2);
             assert_eq!(services.resign(Some(key.clone())).await.unwrap().revision, rev + 3);
-            assert_eq!(refusal(services.leader("e").await), unknown("election: no leader"));
-            assert_eq!(refusal(services.proclaim(Some(key), "x").await), unknown(NOT_LEADER));
+            assert_eq!(rejection(services.leader("e").await), unknown("election: no leader"));
+            assert_eq!(rejection(services.proclaim(Some(key), "x").await), unknown(NOT_LEADER));
             client.lease_revoke(lease).await.unwrap();
         }
     });
@@ -56,14 +56,14 @@ fn errors_have_the_code_unknown() {
         for url in cluster.client_urls() {
             let mut services = Services::connect(&url).await;
             let no_lease = unknown("etcdserver: requested lease not found");
-            assert_eq!(refusal(services.campaign("e", 0x1234, "x").await), no_lease);
+            assert_eq!(rejection(services.campaign("e", 0x1234, "x").await), no_lease);
             let missing = unknown(r#""leader" field must be provided"#);
-            assert_eq!(refusal(services.proclaim(None, "x").await), missing);
-            assert_eq!(refusal(services.resign(None).await), missing);
+            assert_eq!(rejection(services.proclaim(None, "x").await), missing);
+            assert_eq!(rejection(services.resign(None).await), missing);
             let none = LeaderKey::default();
             let no_key = unknown("etcdserver: key is not provided");
-            assert_eq!(refusal(services.proclaim(Some(none.clone()), "x").await), no_key);
-            assert_eq!(refusal(services.resign(Some(none)).await), no_key);
+            assert_eq!(rejection(services.proclaim(Some(none.clone()), "x").await), no_key);
+            assert_eq!(rejection(services.resign(Some(none)).await), no_key);
         }
     });
 }
@@ -174,6 +174,6 @@ fn a_candidate_with_an_expired_lease_is_not_elected() {
         let waiting = tokio::spawn(async move { services.campaign("gone", second, "b").await });
         wait_for_keys(&urls[1], "gone/", &["gone/7001", "gone/7002"]).await;
         client.lease_revoke(second).await.unwrap();
-        assert_eq!(refusal(waiting.await.unwrap()), unknown(NOT_LEADER));
+        assert_eq!(rejection(waiting.await.unwrap()), unknown(NOT_LEADER));
     });
 }

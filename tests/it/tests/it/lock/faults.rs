@@ -6,7 +6,7 @@ use etcd_it::{DEADLINE, TestCluster, cluster, is_go_3_4, runtime, start};
 use etcd_proto::v3lockpb::LockRequest;
 use tonic::{Code, Request};
 
-use super::{Services, bytes, grant, observed, refusal, text, wait_for_keys};
+use super::{Services, bytes, grant, observed, rejection, text, wait_for_keys};
 use crate::load::connect;
 
 /// Waits until a member has no watcher.
@@ -110,9 +110,9 @@ fn without_a_leader_a_call_that_requires_one_ends() {
         cluster.kill((leader + 2) % 3).unwrap();
         let no_leader = (Code::Unavailable, "etcdserver: no leader".to_owned());
         let observed = tokio::time::timeout(DEADLINE, observer.message()).await.expect("an end in time");
-        assert_eq!(refusal(observed), no_leader);
-        assert_eq!(refusal(ended.await.unwrap()), no_leader);
-        assert_eq!(refusal(with_leader.lock("other", wants).await), no_leader);
+        assert_eq!(rejection(observed), no_leader);
+        assert_eq!(rejection(ended.await.unwrap()), no_leader);
+        assert_eq!(rejection(with_leader.lock("other", wants).await), no_leader);
         // A call that does not require a leader continues to wait.
         cluster.start(leader).unwrap();
         cluster.wait_for_health(left).unwrap();
@@ -146,8 +146,8 @@ fn a_stopping_member_ends_waiting_calls_and_deletes_their_keys() {
             wait_for_keys(&url, "stop/", &["stop/7001", "stop/7002"]).await;
             tokio::task::block_in_place(|| cluster.stop(stopped).unwrap());
             let stopped = (Code::Unavailable, "etcdserver: server stopped".to_owned());
-            assert_eq!(refusal(waiting.await.unwrap()), stopped);
-            assert_eq!(refusal(observer.message().await), stopped);
+            assert_eq!(rejection(waiting.await.unwrap()), stopped);
+            assert_eq!(rejection(observer.message().await), stopped);
             wait_for_keys(&other, "stop/", &["stop/7001"]).await;
             for lease in [held, waits] {
                 client.lease_revoke(lease).await.unwrap();

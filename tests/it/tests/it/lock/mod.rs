@@ -99,7 +99,7 @@ fn text(bytes: &[u8]) -> &str {
 }
 
 /// Returns the code and the text of a refused call.
-fn refusal<T: std::fmt::Debug>(outcome: Result<T, Status>) -> (Code, String) {
+fn rejection<T: std::fmt::Debug>(outcome: Result<T, Status>) -> (Code, String) {
     let status = outcome.unwrap_err();
     (status.code(), status.message().to_owned())
 }
@@ -117,8 +117,8 @@ async fn grant(client: &mut Client, id: i64) -> i64 {
 /// Returns the keys below `prefix` in the state of this member, in the order of their creation.
 async fn keys(client: &mut Client, prefix: &str) -> Vec<String> {
     let options = GetOptions::new().with_prefix().with_serializable();
-    let answer = client.get(prefix, Some(options)).await.unwrap();
-    let mut kvs: Vec<_> = answer.kvs().iter().collect();
+    let response = client.get(prefix, Some(options)).await.unwrap();
+    let mut kvs: Vec<_> = response.kvs().iter().collect();
     kvs.sort_by_key(|kv| kv.create_revision());
     kvs.into_iter().map(|kv| text(kv.key()).to_owned()).collect()
 }

@@ -4,7 +4,7 @@ use etcd_client::{LockOptions, PutOptions};
 use etcd_it::{cluster, is_go_3_4, runtime, start};
 use tokio::task::JoinSet;
 
-use super::{Services, grant, refusal, text, unknown, wait_for_keys};
+use super::{Services, grant, rejection, text, unknown, wait_for_keys};
 use crate::load::connect;
 
 #[test]
@@ -49,9 +49,9 @@ fn errors_have_the_code_unknown() {
         for url in cluster.client_urls() {
             let mut services = Services::connect(&url).await;
             let no_lease = unknown("etcdserver: requested lease not found");
-            assert_eq!(refusal(services.lock("my", 0x1234).await), no_lease);
-            assert_eq!(refusal(services.lock("my", -5).await), no_lease);
-            assert_eq!(refusal(services.unlock(b"").await), unknown("etcdserver: key is not provided"));
+            assert_eq!(rejection(services.lock("my", 0x1234).await), no_lease);
+            assert_eq!(rejection(services.lock("my", -5).await), no_lease);
+            assert_eq!(rejection(services.unlock(b"").await), unknown("etcdserver: key is not provided"));
         }
     });
 }
@@ -173,7 +173,7 @@ fn a_waiting_call_fails_if_its_lease_expires() {
             } else {
                 client.lease_revoke(lease).await.unwrap();
             }
-            let ended = refusal(waiting.await.unwrap());
+            let ended = rejection(waiting.await.unwrap());
             assert_eq!(ended, unknown("mutex: session is expired"));
         }
         // Changes to the previous key have no effect, except for its deletion.

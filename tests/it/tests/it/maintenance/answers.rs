@@ -85,8 +85,8 @@ fn transactions_with_too_large_responses_are_rejected() {
         }
         assert!(!client.has("never").await);
         // A smaller transaction succeeds.
-        let answer = client.txn(txn((0..50).map(|_| get("own")).chain([put("small")]))).await.unwrap();
-        assert_eq!(answer.responses.len(), 51);
+        let response = client.txn(txn((0..50).map(|_| get("own")).chain([put("small")]))).await.unwrap();
+        assert_eq!(response.responses.len(), 51);
         // This response is only too large because of the transaction's own writes, so the transaction is proposed.
         let unanswered = client.txn(txn([put("new")].into_iter().chain(many("new")))).await.unwrap_err();
         assert_eq!(unanswered.code(), Code::ResourceExhausted);
@@ -167,7 +167,7 @@ fn hundreds_of_short_parallel_ranges_succeed() {
         let list = || {
             let mut client = client.clone();
             let all = RangeRequest { key: "\0".into(), range_end: "\0".into(), ..RangeRequest::default() };
-            async move { client.range(all).await.map(|answer| answer.into_inner().kvs.len()) }
+            async move { client.range(all).await.map(|response| response.into_inner().kvs.len()) }
         };
         let mut lists: JoinSet<_> = (0..500).map(|_| list()).collect();
         while let Some(listed) = lists.join_next().await {
@@ -246,11 +246,11 @@ fn responses_wait_until_the_client_has_read_others() {
         let made = answered() - before;
         assert!((31..=33).contains(&made), "{made} answers of 1 MiB for 32 MiB");
         for _ in 0..CALLS {
-            let mut answer = match unread.pop() {
-                Some(answer) => answer,
+            let mut response = match unread.pop() {
+                Some(response) => response,
                 None => calls.join_next().await.unwrap().unwrap().unwrap(),
             };
-            assert_eq!(answer.message().await.unwrap().unwrap().kvs[0].value.len(), 1 << 20);
+            assert_eq!(response.message().await.unwrap().unwrap().kvs[0].value.len(), 1 << 20);
         }
     });
 }

@@ -28,7 +28,7 @@ fn damage(data_dir: &Path, value: &[u8]) {
         })
         .unwrap();
     assert_eq!(rows.len(), 1, "the value is in one row");
-    let mut batch = Batch::new(storage.durable_mark());
+    let mut batch = Batch::new(storage.durable_index());
     rows.into_iter().for_each(|(key, row)| batch.put(Bucket::KEY, key, row));
     storage.write(batch).unwrap();
     storage.close().unwrap();

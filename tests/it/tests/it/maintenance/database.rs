@@ -151,8 +151,8 @@ fn a_hash_belongs_to_the_revision_in_its_response() {
     runtime.block_on(async {
         let mut client = MaintenanceClient::connect(url).await.unwrap();
         for _ in 0..HASHES {
-            let answer = client.hash_kv(HashKvRequest { revision: 0 }).await.unwrap().into_inner();
-            assert_eq!(answer.header.unwrap().revision, answer.hash_revision);
+            let response = client.hash_kv(HashKvRequest { revision: 0 }).await.unwrap().into_inner();
+            assert_eq!(response.header.unwrap().revision, response.hash_revision);
         }
     });
     for writer in writers {

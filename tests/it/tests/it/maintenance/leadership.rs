@@ -4,7 +4,7 @@ use etcd_client::{Client, DowngradeOptions, Error};
 use etcd_it::{Ctl, cluster, is_go_3_4, runtime, start};
 use tonic::Code;
 
-fn refusal<T: std::fmt::Debug>(outcome: Result<T, Error>) -> (Code, String) {
+fn rejection<T: std::fmt::Debug>(outcome: Result<T, Error>) -> (Code, String) {
     match outcome {
         Err(Error::GRpcStatus(status)) => (status.code(), status.message().to_owned()),
         other => panic!("not a gRPC status: {other:?}"),
@@ -26,10 +26,10 @@ fn the_leader_transfers_leadership_to_a_voter() {
     runtime().block_on(async {
         let mut follower = Client::connect([&urls[target]], None).await.unwrap();
         let not_leader = (Code::FailedPrecondition, "etcdserver: not leader".to_owned());
-        assert_eq!(refusal(follower.move_leader(target_id).await), not_leader);
+        assert_eq!(rejection(follower.move_leader(target_id).await), not_leader);
         let mut client = Client::connect([&urls[leader]], None).await.unwrap();
         let bad = (Code::FailedPrecondition, "etcdserver: bad leader transferee".to_owned());
-        assert_eq!(refusal(client.move_leader(77).await), bad);
+        assert_eq!(rejection(client.move_leader(77).await), bad);
     });
     let said = ctl.ok(&["move-leader", &to]);
     assert_eq!(said, format!("Leadership transferred from {from} to {to}\n"));
@@ -103,7 +103,7 @@ fn a_downgrade_is_validated_started_and_canceled() {
             ("3.7.0", Code::InvalidArgument, "etcdserver: invalid downgrade target version"),
         ] {
             let outcome = client.maintenance_client().downgrade(validate(version)).await;
-            assert_eq!(refusal(outcome), (code, text.to_owned()), "{version}");
+            assert_eq!(rejection(outcome), (code, text.to_owned()), "{version}");
         }
         let nothing = client.maintenance_client().downgrade(DowngradeOptions::Cancel).await.unwrap();
         assert_eq!(nothing.version(), "3.7", "there is nothing to cancel, which is no error");
@@ -113,14 +113,14 @@ fn a_downgrade_is_validated_started_and_canceled() {
         let running =
             (Code::FailedPrecondition, "etcdserver: cluster has a downgrade job in progress".to_owned());
         let again = other.maintenance_client().downgrade(enable()).await;
-        let refused = refusal(again);
+        let refused = rejection(again);
         // The leader may have lowered the cluster version already.
         assert!(refused == running || refused.1.ends_with("invalid downgrade target version"), "{refused:?}");
     });
     let asked = |member: usize| {
         let url = cluster.member(member).spec().peer_url();
-        let mut answer = ureq::get(&format!("{url}/downgrade/enabled")).call().unwrap();
-        answer.body_mut().read_to_string().unwrap()
+        let mut response = ureq::get(&format!("{url}/downgrade/enabled")).call().unwrap();
+        response.body_mut().read_to_string().unwrap()
     };
     assert_eq!([asked(0), asked(1), asked(2)], ["true", "true", "true"]);
     let lowered = cluster.wait("the cluster to be at 3.6", |members| {
@@ -132,8 +132,9 @@ fn a_downgrade_is_validated_started_and_canceled() {
     // This server can be in a cluster of either version. So the downgrade ends by itself, and the version stays.
     let ended = cluster.wait("the end of the downgrade", |members| {
         let url = members[0].spec().peer_url();
-        let mut answer = ureq::get(&format!("{url}/downgrade/enabled")).call().map_err(|e| e.to_string())?;
-        let text = answer.body_mut().read_to_string().map_err(|error| error.to_string())?;
+        let mut response =
+            ureq::get(&format!("{url}/downgrade/enabled")).call().map_err(|e| e.to_string())?;
+        let text = response.body_mut().read_to_string().map_err(|error| error.to_string())?;
         if text == "false" { Ok(()) } else { Err(text) }
     });
     ended.unwrap();

@@ -8,8 +8,8 @@ use tonic::{Code, Status};
 use super::Cluster;
 use crate::single_member::SingleMember;
 
-fn seen<T: std::fmt::Debug>(answer: Result<T, Status>) -> (Code, String) {
-    let status = answer.expect_err("it is refused");
+fn seen<T: std::fmt::Debug>(response: Result<T, Status>) -> (Code, String) {
+    let status = response.expect_err("it is refused");
     (status.code(), status.message().to_owned())
 }
 

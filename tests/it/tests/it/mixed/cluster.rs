@@ -316,10 +316,10 @@ pub(crate) fn tls_options(ca: &Path, user: &CertFiles) -> [String; 6] {
 }
 
 /// Repeats a command until it succeeds, and returns its output.
-fn until(what: &str, run: impl Fn() -> etcd_it::Answer) -> String {
+fn until(what: &str, run: impl Fn() -> etcd_it::Reply) -> String {
     let done = wait_until(what, DEADLINE, || {
-        let answer = run();
-        if answer.code == Some(0) { Ok(answer.stdout) } else { Err(answer.stderr) }
+        let response = run();
+        if response.code == Some(0) { Ok(response.stdout) } else { Err(response.stderr) }
     });
     done.unwrap()
 }
@@ -328,8 +328,8 @@ fn until(what: &str, run: impl Fn() -> etcd_it::Answer) -> String {
 /// with the text `made`.
 fn change_members(ctl: &Ctl, arguments: &[&str], made: &str) {
     let done = wait_until(&arguments.join(" "), DEADLINE, || {
-        let answer = ctl.run(arguments);
-        if answer.code == Some(0) || answer.stderr.contains(made) { Ok(()) } else { Err(answer.stderr) }
+        let response = ctl.run(arguments);
+        if response.code == Some(0) || response.stderr.contains(made) { Ok(()) } else { Err(response.stderr) }
     });
     done.unwrap();
 }

@@ -96,17 +96,17 @@ fn simple_tokens_are_valid_on_all_members() {
         if let Some(token) = token {
             request = request.header("Authorization", token);
         }
-        let mut answer = request.send(body.to_string()).unwrap();
-        serde_json::from_str(&answer.body_mut().read_to_string().unwrap()).unwrap()
+        let mut response = request.send(body.to_string()).unwrap();
+        serde_json::from_str(&response.body_mut().read_to_string().unwrap()).unwrap()
     };
     for from in cluster.urls() {
         let login = json!({"name": "root", "password": "secret"});
-        let answer = post(&from, "auth/authenticate", None, &login);
-        let token = answer["token"].as_str().unwrap();
+        let response = post(&from, "auth/authenticate", None, &login);
+        let token = response["token"].as_str().unwrap();
         for to in cluster.urls() {
             // "a"
-            let answer = post(&to, "kv/range", Some(token), &json!({"key": "YQ=="}));
-            assert!(answer["header"].is_object(), "{from} {to}: {answer}");
+            let response = post(&to, "kv/range", Some(token), &json!({"key": "YQ=="}));
+            assert!(response["header"].is_object(), "{from} {to}: {response}");
         }
     }
 }

@@ -45,8 +45,8 @@ const FAMILIES: &[&str] = &[
 ];
 
 fn get(url: &str) -> (u16, String) {
-    let mut answer = ureq::get(url).config().http_status_as_error(false).build().call().unwrap();
-    (answer.status().as_u16(), answer.body_mut().read_to_string().unwrap())
+    let mut response = ureq::get(url).config().http_status_as_error(false).build().call().unwrap();
+    (response.status().as_u16(), response.body_mut().read_to_string().unwrap())
 }
 
 #[test]

@@ -10,8 +10,8 @@ use crate::single_member::SingleMember;
 /// Returns status and body of a path of the client port.
 fn get(lone: &SingleMember, path: &str) -> (u16, Vec<u8>) {
     let url = format!("{}{path}", lone.spec.client_url());
-    let mut answer = ureq::get(&url).config().http_status_as_error(false).build().call().unwrap();
-    (answer.status().as_u16(), answer.body_mut().read_to_vec().unwrap())
+    let mut response = ureq::get(&url).config().http_status_as_error(false).build().call().unwrap();
+    (response.status().as_u16(), response.body_mut().read_to_vec().unwrap())
 }
 
 /// Decompresses a profile, so that tests can search for its strings.

@@ -27,8 +27,8 @@ fn sigterm_and_sigint_stop_a_member() {
 
         let _server = lone.start();
         for key in 0..50 {
-            let answer = runtime.block_on(client.get(format!("k/{key}"), None)).unwrap();
-            assert_eq!(answer.kvs().len(), 1, "{key}");
+            let response = runtime.block_on(client.get(format!("k/{key}"), None)).unwrap();
+            assert_eq!(response.kvs().len(), 1, "{key}");
         }
     }
 }

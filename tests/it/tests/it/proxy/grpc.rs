@@ -219,8 +219,8 @@ async fn wait_until_written(client: &mut Client, key: &str, value: &str) -> usiz
 
 async fn version(client: &mut Client, key: &str) -> i64 {
     for _ in 0..100 {
-        if let Ok(answer) = client.get(key, None).await {
-            return answer.kvs().first().map_or(0, etcd_client::KeyValue::version);
+        if let Ok(response) = client.get(key, None).await {
+            return response.kvs().first().map_or(0, etcd_client::KeyValue::version);
         }
         tokio::time::sleep(Duration::from_millis(50)).await; // between two looks
     }

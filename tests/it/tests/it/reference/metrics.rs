@@ -47,8 +47,8 @@ fn the_page_of_metrics_is_up_to_date() {
     assert_ne!(ctl.run(&["member", "promote", learner]).code, Some(0), "it has not started");
     let mut follower = join(&hosts, 1, &[0]);
     let promoted = wait_until("the learner to be promoted", DEADLINE, || {
-        let answer = ctl.run(&["member", "promote", learner]);
-        if answer.code == Some(0) { Ok(()) } else { Err(answer.stderr) }
+        let response = ctl.run(&["member", "promote", learner]);
+        if response.code == Some(0) { Ok(()) } else { Err(response.stderr) }
     });
     promoted.unwrap();
     hosts.wait_for_health(1, &mut follower);

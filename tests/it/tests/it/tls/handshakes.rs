@@ -23,8 +23,11 @@ fn accepted_and_refused_clients() {
     // Accepted: HTTP/2 and HTTP/1.1, TLS 1.2 and 1.3, etcdctl, and a client of this project.
     let good = curl.showing(&files.user);
     for more in [&["--http2"][..], &["--http1.1"], &["--tls-max", "1.2"], &["--tlsv1.3"]] {
-        let answer = good.get(&health, more);
-        assert!(answer.as_ref().is_ok_and(|answer| answer.contains("\"true\"")), "{more:?}: {answer:?}");
+        let response = good.get(&health, more);
+        assert!(
+            response.as_ref().is_ok_and(|response| response.contains("\"true\"")),
+            "{more:?}: {response:?}"
+        );
     }
     assert!(probe(&lone).health().unwrap());
     let days = probe(&lone).metrics().unwrap().value("etcd_server_tls_certificate_expiration_days");
@@ -49,8 +52,8 @@ fn accepted_and_refused_clients() {
     ] {
         let curl = Curl::trusting(material.clients.cert()).unwrap().showing(&files);
         for more in [&[][..], &["--tls-max", "1.2"]] {
-            let answer = curl.get(&health, more);
-            assert!(answer.is_err(), "{why} {more:?}: {answer:?}");
+            let response = curl.get(&health, more);
+            assert!(response.is_err(), "{why} {more:?}: {response:?}");
         }
     }
     let nothing = Curl::trusting(&files.client_ca).unwrap();
@@ -91,7 +94,7 @@ fn peer_certificates_are_only_valid_for_peers_with_their_address() {
     let curl = curl.showing(&files.peer);
     let server = start(&lone, &[]);
     let members = format!("{}/members", lone.spec.peer_url());
-    assert!(curl.get(&members, &[]).is_ok_and(|answer| answer.contains("infra0")));
+    assert!(curl.get(&members, &[]).is_ok_and(|response| response.contains("infra0")));
     assert!(Curl::trusting(&files.peer_ca).unwrap().get(&members, &[]).is_err(), "no certificate");
     let client = Curl::trusting(&files.peer_ca).unwrap().showing(&files.user);
     assert!(client.get(&members, &[]).is_err(), "a client's certificate on the peer port");
@@ -189,8 +192,8 @@ fn tls_on_a_plain_port_is_refused() {
     let Some(curl) = Curl::trusting(material.clients.cert()) else { return };
     let _server = lone.start();
     for url in [lone.spec.client_url(), lone.spec.peer_url()] {
-        let answer = curl.get(&url.replace("http://", "https://"), &[]);
-        assert!(answer.is_err(), "{answer:?}");
+        let response = curl.get(&url.replace("http://", "https://"), &[]);
+        assert!(response.is_err(), "{response:?}");
         let plain =
             Command::new(foreign("curl").unwrap()).args(["-s", &format!("{url}/version")]).output().unwrap();
         assert!(plain.status.success());

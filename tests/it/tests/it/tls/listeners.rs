@@ -36,7 +36,7 @@ fn every_port_for_clients_requires_certificates() {
     assert!(user.get(&format!("{metrics}/health"), &["--http2"]).unwrap().contains("\"true\""));
     assert!(user.get(&format!("{http}/health"), &[]).unwrap().contains("\"true\""));
     let put = user.get(&format!("{http}/v3/kv/put"), &["--data", r#"{"key":"YQ==","value":"Yg=="}"#]);
-    assert!(put.as_ref().is_ok_and(|answer| answer.contains("revision")), "{put:?}");
+    assert!(put.as_ref().is_ok_and(|response| response.contains("revision")), "{put:?}");
     if let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) {
         let (ca, cert, key) = (text(&files.client_ca), text(&files.user.cert), text(&files.user.key));
         assert_eq!(ctl.ok(&["--cacert", &ca, "--cert", &cert, "--key", &key, "get", "a"]), "a\nb\n");

@@ -34,22 +34,22 @@ impl Clients {
 
     /// Returns whether each client gets a response with the certificate `own`. Uses TLS 1.2 and 1.3 if the
     /// client has an option for it.
-    fn answers(&self, own: Option<&CertFiles>, expected: bool) -> Vec<(&'static str, bool)> {
-        let mut answers = vec![
+    fn responses(&self, own: Option<&CertFiles>, expected: bool) -> Vec<(&'static str, bool)> {
+        let mut responses = vec![
             ("openssl s_client, TLS 1.2", self.s_client(own, "-tls1_2")),
             ("openssl s_client, TLS 1.3", self.s_client(own, "-tls1_3")),
             ("curl, TLS 1.2", self.curl(own, &["--tls-max", "1.2"])),
             ("curl, TLS 1.3", self.curl(own, &["--tlsv1.3"])),
         ];
         if self.has_grpc {
-            answers.push(("etcdctl", self.etcdctl(own, expected)));
+            responses.push(("etcdctl", self.etcdctl(own, expected)));
         }
-        answers
+        responses
     }
 
     fn all(&self, own: Option<&CertFiles>, why: &str, expected: bool) {
-        for (client, answer) in self.answers(own, expected) {
-            assert_eq!(answer, expected, "{why}: {client}");
+        for (client, response) in self.responses(own, expected) {
+            assert_eq!(response, expected, "{why}: {client}");
         }
     }
 

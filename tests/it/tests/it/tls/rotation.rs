@@ -183,7 +183,7 @@ fn wait_for_serial(openssl: &std::path::Path, specs: &[MemberSpec], want: &str) 
 fn wait_for_refusal(curl: &Curl, url: &str, who: &str) {
     until(&format!("{who} to be refused"), || match curl.get(url, &[]) {
         Err(_) => Ok(()),
-        Ok(answer) => Err(answer),
+        Ok(response) => Err(response),
     });
 }
 

@@ -99,11 +99,11 @@ fn bundle<'a>(scratch: &Scratch, all: impl IntoIterator<Item = &'a Files>) -> St
 
 /// Collects the cases with a wrong result, so that one run shows all of them.
 #[derive(Default)]
-struct Mistakes(Vec<String>);
+struct Mismatches(Vec<String>);
 
-impl Mistakes {
+impl Mismatches {
     fn note(&mut self, case: &str, outcome: Result<(), String>) {
-        self.0.extend(outcome.err().map(|mistake| format!("{case}: {mistake}")));
+        self.0.extend(outcome.err().map(|error| format!("{case}: {error}")));
     }
 
     fn assert_none(self) {

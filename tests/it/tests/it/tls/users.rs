@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use etcd_it::{Answer, Ctl};
+use etcd_it::{Ctl, Reply};
 use etcd_testkit::{CertFiles, Leaf};
 
 use super::material::{Curl, certificates, secure_member, start, text};
@@ -29,13 +29,13 @@ fn the_common_name_is_the_user() {
         "put z 1",
         "auth enable",
     ] {
-        let answer = run(&bob, command);
-        assert_eq!(answer.code, Some(0), "etcdctl {command}: {answer:?}");
+        let response = run(&bob, command);
+        assert_eq!(response.code, Some(0), "etcdctl {command}: {response:?}");
     }
 
     let check = |who: &CertFiles, command: &str, said: &str| {
-        let answer = run(who, command);
-        assert!(answer.stdout + &answer.stderr == said, "etcdctl {command}: {said}");
+        let response = run(who, command);
+        assert!(response.stdout + &response.stderr == said, "etcdctl {command}: {said}");
     };
     check(&root, "put a 1", "OK\n");
     check(&root, "user list", "ann\nroot\n");
@@ -62,7 +62,7 @@ fn the_common_name_is_the_user() {
 }
 
 /// Runs `etcdctl` with a certificate.
-fn run(ctl: &Ctl, ca: &Path, who: &CertFiles, command: &str) -> Answer {
+fn run(ctl: &Ctl, ca: &Path, who: &CertFiles, command: &str) -> Reply {
     let (ca, cert, key) = (text(ca), text(&who.cert), text(&who.key));
     let words: Vec<&str> = command.split(' ').collect();
     ctl.run(&[&["--cacert", &ca, "--cert", &cert, "--key", &key], &words[..]].concat())

@@ -48,10 +48,10 @@ fn a_watch_of_a_compacted_revision_fails() {
     for url in cluster.client_urls() {
         assert_eq!(Ctl::new(&[url]).expect("etcdctl is installed").ok(&["get", "k"]), "k\n3\n");
     }
-    let answer = ctl.run(&["watch", "k", "--rev=2"]);
-    assert_ne!(answer.code, Some(0), "{answer:?}");
-    assert!(answer.stderr.contains("required revision has been compacted"), "{answer:?}");
+    let response = ctl.run(&["watch", "k", "--rev=2"]);
+    assert_ne!(response.code, Some(0), "{response:?}");
+    assert!(response.stderr.contains("required revision has been compacted"), "{response:?}");
     if !is_go_3_4() {
-        assert_eq!(answer.stdout, "", "{answer:?}");
+        assert_eq!(response.stdout, "", "{response:?}");
     }
 }

@@ -100,7 +100,7 @@ fn without_a_leader_a_watch_that_requires_one_ends() {
             tokio::task::block_in_place(|| {
                 tokio::runtime::Handle::current()
                     .block_on(async { connect(&url).await.put("k", "v", None).await })
-                    .map(|answer| answer.header().unwrap().revision())
+                    .map(|response| response.header().unwrap().revision())
                     .map_err(|error| error.to_string())
             })
         });

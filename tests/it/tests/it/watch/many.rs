@@ -49,8 +49,8 @@ fn a_thousand_watchers_receive_all_events() {
         let mut client = connect(&urls[0]).await;
         let mut revisions = Vec::new();
         for number in 0..PUTS {
-            let answer = client.put("hot", number.to_string(), None).await.unwrap();
-            revisions.push(answer.header().unwrap().revision());
+            let reply = client.put("hot", number.to_string(), None).await.unwrap();
+            revisions.push(reply.header().unwrap().revision());
         }
         // The streams stay open until the watchers are counted.
         let mut streams = Vec::new();
@@ -87,8 +87,8 @@ fn a_slow_watcher_does_not_delay_others_and_misses_no_event() {
         let mut client = connect(&url).await;
         let (mut first, mut quick_seen) = (0, Vec::new());
         for number in 0..PUTS {
-            let answer = client.put("big", vec![b'v'; VALUE], None).await.unwrap();
-            let revision = answer.header().unwrap().revision();
+            let reply = client.put("big", vec![b'v'; VALUE], None).await.unwrap();
+            let revision = reply.header().unwrap().revision();
             if number == 0 {
                 first = revision;
             }

@@ -267,8 +267,8 @@ fn progress_is_sent_on_request_and_periodically() {
             // behind.
             let progress = loop {
                 stream.request_progress().await;
-                let answer = tokio::time::timeout(std::time::Duration::from_secs(2), stream.next()).await;
-                if let Ok(progress) = answer
+                let response = tokio::time::timeout(std::time::Duration::from_secs(2), stream.next()).await;
+                if let Ok(progress) = response
                     && progress.header.as_ref().unwrap().revision >= revision
                 {
                     break progress;

@@ -7,7 +7,7 @@ use etcd_proto::mvccpb::KeyValue;
 use super::*;
 
 /// Returns the response of a server with these keys.
-fn answer(keys: &BTreeSet<Vec<u8>>, request: &RangeRequest) -> RangeResponse {
+fn respond(keys: &BTreeSet<Vec<u8>>, request: &RangeRequest) -> RangeResponse {
     let end = if request.range_end == OPEN_END {
         Bound::Unbounded
     } else {
@@ -40,12 +40,12 @@ fn list(keys: &BTreeSet<Vec<u8>>, prefix: &str) -> (Vec<String>, Cost) {
     loop {
         let mut level = Level::new(prefix.to_owned().into(), from);
         while let Some(request) = level.request() {
-            let answer = answer(keys, &request);
+            let response = respond(keys, &request);
             if request.revision != 0 {
                 cost.requests += 1;
-                cost.counted += answer.count;
+                cost.counted += response.count;
             }
-            level.take(&answer);
+            level.take(&response);
         }
         let (found, next) = level.page();
         assert!(found.len() <= MAX_ENTRIES);

@@ -73,7 +73,7 @@ fn provoke(load: &mut Load, case: &Case, victim: usize) {
         Cause::Start | Cause::Snapshot => {
             load.cluster.kill(victim).unwrap();
             if case.cause == Cause::Snapshot {
-                load.clients.wait_for_answers(MISSED);
+                load.clients.wait_for_responses(MISSED);
             }
             load.cluster.start_with(victim, &format!("{}=panic", case.place)).unwrap();
             wait_until("a member to be healthy, or to end", DEADLINE, || {
@@ -99,6 +99,6 @@ fn provoke(load: &mut Load, case: &Case, victim: usize) {
 /// Returns the revision of a member; `None` if it does not answer.
 fn revision(load: &Load, url: &str) -> Option<i64> {
     let range = RangeRequest { key: "key0".into(), serializable: true, ..RangeRequest::default() };
-    let answer = load.runtime.block_on(async { KvClient::new(connect(url)).range(range).await });
-    Some(answer.ok()?.into_inner().header?.revision)
+    let response = load.runtime.block_on(async { KvClient::new(connect(url)).range(range).await });
+    Some(response.ok()?.into_inner().header?.revision)
 }

@@ -62,8 +62,8 @@ pub(super) async fn send(request: Request, at: &str, elsewhere: &str, revision: 
         Request::Watch => watch(connect(at), revision).await,
         Request::RangeStream => {
             let range = RangeRequest { key: "k".into(), range_end: "l".into(), ..RangeRequest::default() };
-            let mut answers = KvClient::new(connect(at)).range_stream(range).await?.into_inner();
-            while answers.message().await?.is_some() {}
+            let mut responses = KvClient::new(connect(at)).range_stream(range).await?.into_inner();
+            while responses.message().await?.is_some() {}
             Ok(())
         }
     }
@@ -90,8 +90,8 @@ async fn time_to_live(channel: Channel) -> Result<(), Status> {
 async fn keep_alive(channel: Channel) -> Result<(), Status> {
     let id = grant(channel.clone()).await?;
     let request = tokio_stream::once(LeaseKeepAliveRequest { id });
-    let mut answers = LeaseClient::new(channel).lease_keep_alive(request).await?.into_inner();
-    answers.message().await.map(drop)
+    let mut responses = LeaseClient::new(channel).lease_keep_alive(request).await?.into_inner();
+    responses.message().await.map(drop)
 }
 
 async fn watch(channel: Channel, start_revision: i64) -> Result<(), Status> {
@@ -101,8 +101,9 @@ async fn watch(channel: Channel, start_revision: i64) -> Result<(), Status> {
         [RequestUnion::CreateRequest(create), RequestUnion::ProgressRequest(WatchProgressRequest {})];
     let requests = requests.map(|request| WatchRequest { request_union: Some(request) });
     let requests = futures_util::StreamExt::chain(tokio_stream::iter(requests), tokio_stream::pending());
-    let mut answers = WatchClient::new(channel).watch(requests).await?.into_inner();
+    let mut responses = WatchClient::new(channel).watch(requests).await?.into_inner();
     // The last answer is the progress, after the events.
-    while answers.message().await?.is_some_and(|answer| answer.created || !answer.events.is_empty()) {}
+    while responses.message().await?.is_some_and(|response| response.created || !response.events.is_empty()) {
+    }
     Ok(())
 }

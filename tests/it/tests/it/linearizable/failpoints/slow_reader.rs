@@ -45,6 +45,6 @@ fn a_member_that_ends_while_a_slow_reader_goes_on_loses_nothing() {
     cluster.start(0).unwrap();
     cluster.wait_for_health(0).unwrap();
     let load = Load::start_on(cluster, runtime);
-    load.clients.wait_for_answers(100);
+    load.clients.wait_for_responses(100);
     load.judge();
 }

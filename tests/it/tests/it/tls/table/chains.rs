@@ -3,7 +3,7 @@
 use super::Verdict::{self, Accepted, Refused, Stricter};
 use super::pki::Pki;
 use super::probes::{ALERT, check_etcdctl, check_ports};
-use super::{Mistakes, bundle, can_run, start_member};
+use super::{Mismatches, bundle, can_run, start_member};
 
 /// A name, the certificates from the root to the leaf, and the verdicts for a client and for a server.
 type Case = (&'static str, &'static [&'static str], [Verdict; 2]);
@@ -154,16 +154,16 @@ fn check(cases: &[Case], versions: &[&str]) {
     let own = pki.usual();
     let chains: Vec<_> = cases.iter().map(|(_, certificates, _)| pki.chain(certificates)).collect();
     let member = start_member(&own, &bundle(&pki.scratch, chains.iter().chain([&own])), &[]);
-    let mut mistakes = Mistakes::default();
+    let mut errors = Mismatches::default();
     for ((name, _, [of_client, of_server]), files) in cases.iter().zip(&chains) {
         for version in versions {
-            mistakes.note(name, check_ports(&member, Some(files), version, *of_client));
+            errors.note(name, check_ports(&member, Some(files), version, *of_client));
             if *of_server != NOT_SENT {
-                mistakes.note(name, check_etcdctl(&pki, files, "127.0.0.1", version, *of_server, ALERT));
+                errors.note(name, check_etcdctl(&pki, files, "127.0.0.1", version, *of_server, ALERT));
             }
         }
     }
-    mistakes.assert_none();
+    errors.assert_none();
 }
 
 #[test]

@@ -6,7 +6,7 @@ use etcd_it::{Ctl, Server};
 use super::Verdict::{self, Accepted, Refused, Stricter};
 use super::pki::{Files, Pki, read};
 use super::probes::check_ports;
-use super::{Mistakes, bundle, can_run, port_flags, secure_lone, start_member};
+use super::{Mismatches, bundle, can_run, port_flags, secure_lone, start_member};
 
 /// A name, the leaf, the command that converts its key, a change of the texts, and the verdict.
 type Case = (&'static str, &'static str, &'static str, fn(&mut Texts), Verdict);
@@ -63,13 +63,13 @@ fn check(files: &Files, verdict: Verdict) -> Result<(), String> {
     super::super::material::until("the start or the end", || {
         if !server.is_running() || server.output().contains(ready) { Ok(()) } else { Err(server.output()) }
     });
-    let (log, answer) = (server.output(), ctl.run(&put));
+    let (log, response) = (server.output(), ctl.run(&put));
     let is_right = match verdict.reason() {
-        None => answer.stdout == "OK\n",
-        Some(reason) => !log.contains(ready) && log.contains(reason) && answer.stderr.contains(reason),
+        None => response.stdout == "OK\n",
+        Some(reason) => !log.contains(ready) && log.contains(reason) && response.stderr.contains(reason),
     };
     let end: Vec<_> = log.lines().rev().take(2).collect();
-    if is_right { Ok(()) } else { Err(format!("not {verdict:?}: {answer:?} {end:?}")) }
+    if is_right { Ok(()) } else { Err(format!("not {verdict:?}: {response:?} {end:?}")) }
 }
 
 #[test]
@@ -78,7 +78,7 @@ fn files_are_read_as_in_etcd_3_7_1() {
         return;
     }
     let pki = Pki::default();
-    let mut mistakes = Mistakes::default();
+    let mut errors = Mismatches::default();
     for (name, leaf, convert, change, verdict) in CASES {
         let made = pki.chain(&["", leaf]);
         pki.openssl(&format!("{convert} -in {} -out converted", made.key));
@@ -91,9 +91,9 @@ fn files_are_read_as_in_etcd_3_7_1() {
             others: None,
             key: pki.write("key", &texts.key),
         };
-        mistakes.note(name, check(&files, verdict));
+        errors.note(name, check(&files, verdict));
     }
-    mistakes.assert_none();
+    errors.assert_none();
 }
 
 #[test]
@@ -121,9 +121,9 @@ fn a_revoked_serial_number_counts_for_all_issuers_as_in_etcd_3_7_1() {
     let flags = ["client", "peer"].map(|port| format!("--{port}-crl-file={}", pki.scratch.text("crl.der")));
     let trusted = bundle(&pki.scratch, cases.iter().map(|(_, files, _)| files).chain([&own]));
     let member = start_member(&own, &trusted, &[&flags[0], &flags[1]]);
-    let mut mistakes = Mistakes::default();
+    let mut errors = Mismatches::default();
     for (name, files, verdict) in &cases {
-        mistakes.note(name, check_ports(&member, Some(files), "", *verdict));
+        errors.note(name, check_ports(&member, Some(files), "", *verdict));
     }
-    mistakes.assert_none();
+    errors.assert_none();
 }

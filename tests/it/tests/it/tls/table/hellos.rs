@@ -14,7 +14,7 @@ use rustls::{ClientConfig, ClientConnection, HandshakeKind, NamedGroup, RootCert
 use super::Verdict::{self, Accepted, Refused, Stricter};
 use super::pki::{Files, Pki};
 use super::probes::{MISMATCH, check_etcdctl, check_ports, request};
-use super::{Mistakes, bundle, can_run, port_flags, secure_lone, start_member};
+use super::{Mismatches, bundle, can_run, port_flags, secure_lone, start_member};
 
 const NO_SUITE: Verdict = Refused("tls: no cipher suite supported by both client and server");
 const NO_GROUP: Verdict = Refused("tls: no key exchanges supported by both client and server");
@@ -60,18 +60,18 @@ fn hellos_are_judged_as_in_etcd_3_7_1() {
     let pki = Pki::default();
     let own = pki.usual();
     let member = start_member(&own, &own.trusted, &[]);
-    let mut mistakes = Mistakes::default();
+    let mut errors = Mismatches::default();
     for (arguments, verdict) in BOTH_ROLES.into_iter().chain(CLIENTS) {
-        mistakes.note("hello", check_ports(&member, Some(&own), arguments, verdict));
+        errors.note("hello", check_ports(&member, Some(&own), arguments, verdict));
     }
     for (arguments, verdict) in BOTH_ROLES {
-        mistakes.note("hello", check_etcdctl(&pki, &own, "127.0.0.1", arguments, verdict, MISMATCH));
+        errors.note("hello", check_etcdctl(&pki, &own, "127.0.0.1", arguments, verdict, MISMATCH));
     }
     for version in ["-tls1_2", "-tls1_3"] {
         let verdict = Refused("tls: client didn't provide a certificate");
-        mistakes.note("no certificate", check_ports(&member, None, version, verdict));
+        errors.note("no certificate", check_ports(&member, None, version, verdict));
     }
-    mistakes.assert_none();
+    errors.assert_none();
 }
 
 /// Sends a request with rustls, because OpenSSL 3.0 has no ML-KEM. Returns the group and the kind of the handshake.

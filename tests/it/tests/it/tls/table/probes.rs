@@ -53,7 +53,7 @@ pub(super) fn check_ports(
 ) -> Result<(), String> {
     for (name, port) in [("client", lone.spec.client_port), ("peer", lone.spec.peer_port)] {
         check_port(server, port, files, arguments, verdict)
-            .map_err(|mistake| format!("{name} port {arguments}: {mistake}"))?;
+            .map_err(|error| format!("{name} port {arguments}: {error}"))?;
     }
     Ok(())
 }

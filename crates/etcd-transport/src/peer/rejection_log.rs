@@ -10,7 +10,7 @@ use crate::net::DialError;
 /// When a process ends, the kernel closes its connections and refuses new ones. A failed machine or network does not
 /// refuse connections. A peer that has not started yet is not counted, because it never had a stream.
 #[derive(Debug, Default)]
-pub(super) struct Refusals {
+pub(super) struct RejectionLog {
     had_stream: bool,
     count: usize,
 }
@@ -26,7 +26,7 @@ pub(super) enum Next {
     Wait,
 }
 
-impl Refusals {
+impl RejectionLog {
     pub(super) const fn stream_lost(&mut self) {
         *self = Self { had_stream: true, count: 0 };
     }
@@ -53,7 +53,7 @@ mod tests {
 
     #[test]
     fn a_process_has_ended_when_all_its_addresses_refuse() {
-        let mut refusals = Refusals::default();
+        let mut refusals = RejectionLog::default();
         assert_eq!(refusals.failed(true, 1), Next::Wait, "it has not started yet");
         refusals.stream_lost();
         assert_eq!(refusals.failed(true, 2), Next::Continue);

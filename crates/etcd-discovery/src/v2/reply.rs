@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 /// A successful answer.
 #[derive(Debug, Deserialize)]
-pub(super) struct Answer {
+pub(super) struct KeysResponse {
     pub(super) node: Node,
 }
 

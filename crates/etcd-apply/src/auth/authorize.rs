@@ -15,7 +15,7 @@ impl AuthState {
     ///
     /// # Source
     /// etcd `server/etcdserver/apply/auth.go`.
-    pub(crate) fn permit(&self, envelope: &Envelope, lease_keys: LeaseKeys<'_>) -> Result<(), AuthError> {
+    pub(crate) fn authorize(&self, envelope: &Envelope, lease_keys: LeaseKeys<'_>) -> Result<(), AuthError> {
         let accounts = self.0.load();
         if !accounts.is_enabled() {
             return Ok(());
@@ -47,7 +47,7 @@ impl AuthState {
     ///
     /// # Errors
     /// `UserEmpty` if authentication is enabled and the request needs a user.
-    pub fn permit_anonymous(&self, request: &Request) -> Result<(), AuthError> {
+    pub fn authorize_anonymous(&self, request: &Request) -> Result<(), AuthError> {
         let accounts = self.0.load();
         let anonymous = Identity::new("", 0);
         let check = Check { accounts: &accounts, who: &anonymous, lease_keys: &|_, _| None };
@@ -74,7 +74,7 @@ impl AuthState {
     ///
     /// # Errors
     /// See [`AuthStore::may_read`] and [`AuthStore::may_write`].
-    pub fn permit_txn(
+    pub fn authorize_txn(
         &self,
         who: &Identity,
         request: &TxnRequest,

@@ -1,7 +1,7 @@
 //! Checks the size of the database. Raises the `NOSPACE` alarm when a write has filled it, and clears the alarm when
 //! there is enough space again.
 
-pub(crate) mod quota;
+pub(crate) mod limit;
 pub(crate) mod rewrites;
 
 use std::convert::Infallible;
@@ -57,7 +57,7 @@ impl Check {
 /// soon as this frees enough space. No operator is necessary.
 ///
 /// If an operator raises the alarm while there is enough space, only an operator can clear it.
-pub(crate) async fn watch_space(replica: ServerReplica) -> Infallible {
+pub(crate) async fn watch_quota(replica: ServerReplica) -> Infallible {
     // An alarm from before the start was probably raised by this task.
     let mut is_ours = replica.is_out_of_space();
     let mut defragmented: Option<Instant> = None;

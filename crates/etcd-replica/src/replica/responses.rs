@@ -2,12 +2,12 @@
 //!
 //! Small responses are read at once. This delays the other calls of the connection, so their size has a low limit.
 //! Larger responses are read on a thread for blocking work while the client waits. They are completely in memory, so
-//! they are limited to [`ANSWER_BYTES`]. Ranges that are read in parts do not have this limit.
+//! they are limited to [`RESPONSE_BYTES`]. Ranges that are read in parts do not have this limit.
 
 use std::sync::Arc;
 use std::time::Instant;
 
-use etcd_api::{Answer, Caller, CancelCheck, Deferred, Error, ExclusivePermit};
+use etcd_api::{Caller, CancelCheck, Deferred, Error, ExclusivePermit, Reply};
 use etcd_apply::{Request, Response};
 use etcd_auth::Identity;
 use etcd_http::run_cpu_bound;
@@ -23,7 +23,7 @@ use crate::replica::ranges::most_rows;
 /// The maximum size of a response that is completely in memory: transactions, deletes with `prev_kv`, and ranges that
 /// are sorted by value. It is 16 times the default limit of a gRPC client, and enough for 40 values of the maximum
 /// size.
-const ANSWER_BYTES: usize = 64 << 20;
+const RESPONSE_BYTES: usize = 64 << 20;
 
 /// The maximum number of keys that the compares of a transaction can read. All members read them, and all other
 /// writes wait meanwhile.
@@ -62,21 +62,21 @@ impl ServerReplica {
         &self,
         who: Option<Identity>,
         mut read: impl FnMut(&Self, &mut Budget<'_>) -> Result<T, RangeError> + Send + 'static,
-    ) -> Result<Answer<T>, Error> {
+    ) -> Result<Reply<T>, Error> {
         let is_busy = Arc::strong_count(&self.0.deferred) > MANY_DEFERRED;
         let bytes = if is_busy { FEW_BYTES } else { SMALL_BYTES };
         match read(self, &mut Budget::new(SMALL_KEYS, bytes, &|| true)) {
-            Ok(answer) => {
+            Ok(response) => {
                 self.check_auth_revision(who.as_ref())?;
-                Ok(Answer::Ready(answer))
+                Ok(Reply::Ready(response))
             }
             Err(RangeError::OverBudget) => {
                 let (replica, counted) = (self.clone(), Arc::clone(&self.0.deferred));
-                Ok(Answer::Deferred(Deferred::new(move |is_wanted| {
+                Ok(Reply::Deferred(Deferred::new(move |is_wanted| {
                     let _counted = counted;
-                    let answer = replica.read_deferred(is_wanted, |budget| read(&replica, budget))?;
+                    let response = replica.read_deferred(is_wanted, |budget| read(&replica, budget))?;
                     replica.check_auth_revision(who.as_ref())?;
-                    Ok(answer)
+                    Ok(response)
                 })))
             }
             Err(error) => Err(range_error(error)),
@@ -87,12 +87,12 @@ impl ServerReplica {
     pub(crate) async fn read_after_write<T: Default + Send + 'static>(
         &self,
         mut unread: LazyResponse<T>,
-    ) -> Result<Answer<T>, Error> {
+    ) -> Result<Reply<T>, Error> {
         if unread.has_reads() {
             wait_for_capacity().await.map_err(Error::after_a_change)?;
         }
         match self.read(None, move |_, budget| unread.read(budget)) {
-            Ok(Answer::Deferred(deferred)) => Ok(Answer::Deferred(deferred.after_a_change())),
+            Ok(Reply::Deferred(deferred)) => Ok(Reply::Deferred(deferred.after_a_change())),
             Ok(ready) => Ok(ready),
             Err(error) => Err(error.after_a_change()),
         }
@@ -106,7 +106,7 @@ impl ServerReplica {
         let most = most_rows(request).and_then(|rows| rows.checked_mul(self.0.options.max_request_bytes));
         // Boxed, because most transactions only name a few keys.
         match most {
-            Some(most) if most <= ANSWER_BYTES => Ok(Rows::Few),
+            Some(most) if most <= RESPONSE_BYTES => Ok(Rows::Few),
             _ => Box::pin(self.try_small(caller, request)).await,
         }
     }
@@ -115,7 +115,7 @@ impl ServerReplica {
         // The permission is checked first. Otherwise the result would reveal the amount of data.
         let state = &self.authenticator().state;
         let lease_keys = |id, from: &[u8]| self.leases().lessor().next_key(id, from);
-        self.check(caller, |_, who| state.permit_txn(who, request, &lease_keys)).await?;
+        self.check(caller, |_, who| state.authorize_txn(who, request, &lease_keys)).await?;
         // Other errors are reported when the transaction is applied.
         let mut compares = small();
         let tried = self.0.store.check_txn_budget(request, &mut compares, &mut small());
@@ -131,7 +131,7 @@ impl ServerReplica {
     pub(crate) async fn check_ranges(&self, caller: &Caller, request: &TxnRequest) -> Result<(), Error> {
         let state = &self.authenticator().state;
         let lease_keys = |id, from: &[u8]| self.leases().lessor().next_key(id, from);
-        self.check(caller, |_, who| state.permit_txn(who, request, &lease_keys)).await?;
+        self.check(caller, |_, who| state.authorize_txn(who, request, &lease_keys)).await?;
         let operations = request.success.iter().chain(&request.failure).filter_map(|op| op.request.as_ref());
         let names_revision =
             |operation: &Operation| matches!(operation, Operation::RequestRange(range) if range.revision > 0);
@@ -156,7 +156,7 @@ impl ServerReplica {
         reads: TxnRequest,
         request: Request,
         unread: fn(Response) -> Result<LazyResponse<T>, Error>,
-    ) -> Answer<T> {
+    ) -> Reply<T> {
         let (replica, caller, runtime) = (self.clone(), caller.clone(), Handle::current());
         let write = move |is_wanted: &CancelCheck<'_>, turn: Option<ExclusivePermit>| {
             // This member may be behind the leader. The keys may already be deleted.
@@ -168,11 +168,11 @@ impl ServerReplica {
             if let Some(turn) = turn.filter(|_| compared > QUICKLY_COMPARED_KEYS) {
                 turn.end_after(compares_take * PAUSE);
             }
-            let mut answer = unread(response?)?;
-            let read = replica.read_deferred(is_wanted, |budget| answer.read(budget));
+            let mut reply = unread(response?)?;
+            let read = replica.read_deferred(is_wanted, |budget| reply.read(budget));
             read.map_err(Error::after_a_change)
         };
-        Answer::Deferred(match rows {
+        Reply::Deferred(match rows {
             Rows::ManyCompared => Deferred::in_turn(write),
             Rows::Few | Rows::Many => Deferred::new(move |is_wanted| write(is_wanted, None)),
         })
@@ -183,11 +183,12 @@ impl ServerReplica {
     /// # Errors
     /// If the response would be too large, or if the compares read too many keys.
     fn check_size(&self, request: &TxnRequest, is_wanted: &CancelCheck<'_>) -> Result<usize, Error> {
-        let mut compares = Budget::new(COMPARED_KEYS, ANSWER_BYTES, is_wanted);
-        let checked = self
-            .read_deferred(is_wanted, |answer| self.0.store.check_txn_budget(request, &mut compares, answer));
+        let mut compares = Budget::new(COMPARED_KEYS, RESPONSE_BYTES, is_wanted);
+        let checked = self.read_deferred(is_wanted, |response| {
+            self.0.store.check_txn_budget(request, &mut compares, response)
+        });
         if compares.is_used_up() {
-            return Err(Error::CompareOverLimit { keys: COMPARED_KEYS, bytes: ANSWER_BYTES });
+            return Err(Error::CompareOverLimit { keys: COMPARED_KEYS, bytes: RESPONSE_BYTES });
         }
         checked.map(|()| COMPARED_KEYS - compares.keys())
     }
@@ -201,7 +202,7 @@ impl ServerReplica {
         let (begun, limit) = (Instant::now(), self.request_timeout());
         let is_in_time = || begun.elapsed() < limit;
         let is_needed = || is_wanted() && is_in_time();
-        let read = run_cpu_bound(|| read(&mut Budget::new(usize::MAX, ANSWER_BYTES, &is_needed)));
+        let read = run_cpu_bound(|| read(&mut Budget::new(usize::MAX, RESPONSE_BYTES, &is_needed)));
         read.map_err(|error| match error {
             RangeError::Abandoned if !is_in_time() => Error::Timeout,
             error => range_error(error),
@@ -222,4 +223,4 @@ fn small() -> Budget<'static> {
 }
 
 /// The error for a response that is too large.
-pub(crate) const OVER_LIMIT: Error = Error::AnswerOverLimit { limit: ANSWER_BYTES };
+pub(crate) const OVER_LIMIT: Error = Error::ResponseOverLimit { limit: RESPONSE_BYTES };

@@ -10,7 +10,7 @@ impl ServerReplica {
     ///
     /// # Source
     /// etcd `server/etcdserver/v3_server.go` checkLeaseRenew.
-    pub(crate) async fn permit_renewal(&self, caller: &Caller, id: i64) -> Result<(), Error> {
+    pub(crate) async fn authorize_renewal(&self, caller: &Caller, id: i64) -> Result<(), Error> {
         if !self.authenticator().state.is_enabled() {
             return Ok(());
         }
@@ -28,7 +28,7 @@ impl ServerReplica {
     ///
     /// # Source
     /// etcd `server/etcdserver/v3_server.go` checkLeaseTimeToLive.
-    pub(crate) async fn permit_keys(&self, caller: &Caller, id: i64) -> Result<Option<Identity>, Error> {
+    pub(crate) async fn authorize_keys(&self, caller: &Caller, id: i64) -> Result<Option<Identity>, Error> {
         let who = self.check(caller, |users, who| self.may_read_keys(users, who, id)).await?;
         self.require_user(who.as_ref())?;
         Ok(who)

@@ -7,7 +7,7 @@ use crate::Error;
 
 /// The response to a request about keys.
 #[derive(Debug)]
-pub enum Answer<T> {
+pub enum Reply<T> {
     /// The response is ready and small. It is sent at once.
     Ready(T),
     /// Creating the response takes long or needs much memory.
@@ -30,13 +30,13 @@ type Make<T> = dyn FnOnce(&CancelCheck<'_>, Option<ExclusivePermit>) -> Result<T
 /// returns `false`.
 pub type CancelCheck<'a> = dyn Fn() -> bool + 'a;
 
-impl<T> From<T> for Answer<T> {
-    fn from(answer: T) -> Self {
-        Self::Ready(answer)
+impl<T> From<T> for Reply<T> {
+    fn from(response: T) -> Self {
+        Self::Ready(response)
     }
 }
 
-impl<T: Send + 'static> Answer<T> {
+impl<T: Send + 'static> Reply<T> {
     /// Waits for the response. Only for responses that are known to be small: there is no limit for their size and
     /// number.
     ///
@@ -44,7 +44,7 @@ impl<T: Send + 'static> Answer<T> {
     /// The errors of the request.
     pub(crate) async fn wait(self) -> Result<T, Error> {
         match self {
-            Self::Ready(answer) => Ok(answer),
+            Self::Ready(response) => Ok(response),
             Self::Deferred(_) => {
                 tokio::task::spawn_blocking(move || self.make(&|| true)).await.map_err(|_| Error::Stopped)?
             }
@@ -57,32 +57,32 @@ impl<T: Send + 'static> Answer<T> {
     /// The errors of the request.
     pub(crate) fn make(self, is_wanted: &CancelCheck<'_>) -> Result<T, Error> {
         match self {
-            Self::Ready(answer) => Ok(answer),
+            Self::Ready(response) => Ok(response),
             Self::Deferred(deferred) => deferred.make(is_wanted, None),
         }
     }
 
     /// Changes the response now, or when it is created.
     #[must_use]
-    pub fn map<U>(self, change: impl FnOnce(T) -> U + Send + 'static) -> Answer<U> {
+    pub fn map<U>(self, change: impl FnOnce(T) -> U + Send + 'static) -> Reply<U> {
         match self {
-            Self::Ready(answer) => Answer::Ready(change(answer)),
+            Self::Ready(response) => Reply::Ready(change(response)),
             Self::Deferred(Deferred { make, has_changed, needs_turn }) => {
                 let make = move |is_wanted: &CancelCheck<'_>, turn| make(is_wanted, turn).map(change);
-                Answer::Deferred(Deferred { make: Box::new(make), has_changed, needs_turn })
+                Reply::Deferred(Deferred { make: Box::new(make), has_changed, needs_turn })
             }
         }
     }
 }
 
-/// Waits for a response that is known to be small, like [`Answer::wait`].
+/// Waits for a response that is known to be small, like [`Reply::wait`].
 ///
 /// # Errors
 /// The errors of the request.
 pub(crate) async fn complete<T: Send + 'static>(
-    answer: impl Future<Output = Result<Answer<T>, Error>>,
+    response: impl Future<Output = Result<Reply<T>, Error>>,
 ) -> Result<T, Error> {
-    answer.await?.wait().await
+    response.await?.wait().await
 }
 
 impl<T> Deferred<T> {

@@ -13,7 +13,7 @@ use crate::x509::{Certificate, Malformed, SignatureError, Usage, VerifyError};
 
 /// A certificate is refused. The texts begin with those of Go and etcd.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum CertificateRejected {
     #[error("tls: failed to parse client certificate: {0}")]
     MalformedClient(Malformed),
     #[error("tls: failed to parse certificate from server: {0}")]
@@ -31,10 +31,10 @@ pub(crate) enum Refusal {
 
 tokio::task_local! {
     /// The reason why the running server-side handshake has refused its client.
-    static OF_CLIENT: Cell<Option<Refusal>>;
+    static OF_CLIENT: Cell<Option<CertificateRejected>>;
 }
 
-impl Refusal {
+impl CertificateRejected {
     /// Records the reason for [`Self::recorded`], and returns the error that gives Go's alert.
     pub(crate) fn of_client(self) -> Error {
         use VerifyError as Chain;
@@ -77,14 +77,14 @@ impl Refusal {
 }
 
 /// Decodes a certificate that a client or server has sent.
-pub(crate) fn parse(der: &[u8], sender: Usage) -> Result<Certificate, Refusal> {
+pub(crate) fn parse(der: &[u8], sender: Usage) -> Result<Certificate, CertificateRejected> {
     Certificate::parse(der).map_err(match sender {
-        Usage::Client => Refusal::MalformedClient,
-        Usage::Server => Refusal::MalformedServer,
+        Usage::Client => CertificateRejected::MalformedClient,
+        Usage::Server => CertificateRejected::MalformedServer,
     })
 }
 
-impl From<VerifyError> for Refusal {
+impl From<VerifyError> for CertificateRejected {
     fn from(error: VerifyError) -> Self {
         Self::Chain(error)
     }

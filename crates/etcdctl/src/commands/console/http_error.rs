@@ -10,24 +10,24 @@ use crate::client::CallError;
 
 /// An error response with a message for the page.
 #[derive(Debug)]
-pub(super) struct Refusal {
+pub(super) struct HttpError {
     status: StatusCode,
     reason: String,
 }
 
-impl Refusal {
+impl HttpError {
     pub(super) fn new(status: StatusCode, reason: impl Into<String>) -> Self {
         Self { status, reason: reason.into() }
     }
 }
 
-impl From<CallError> for Refusal {
+impl From<CallError> for HttpError {
     fn from(error: CallError) -> Self {
         Self::new(StatusCode::BAD_GATEWAY, message(error))
     }
 }
 
-impl IntoResponse for Refusal {
+impl IntoResponse for HttpError {
     fn into_response(self) -> Response {
         (self.status, Json(json!({ "error": self.reason }))).into_response()
     }
