@@ -1,6 +1,6 @@
 //! Authentication of callers, and their permissions.
 
-mod accounts;
+mod changes;
 mod fair_queue;
 mod login;
 mod tokens;
@@ -10,13 +10,13 @@ use std::sync::Arc;
 use etcd_api::{Access, Caller, Error};
 use etcd_apply::{AuthEvent, AuthState};
 use etcd_auth::{AuthError, AuthStore, Identity};
-
-pub use tokens::TokenError;
-pub use tokens::Tokens;
-
-use crate::replica::ServerReplica;
-use fair_queue::FairQueue;
 use tokio::sync::watch;
+
+pub use tokens::{TokenError, Tokens};
+
+use crate::errors::auth_error;
+use crate::log::ReplicatedLog;
+use fair_queue::FairQueue;
 
 /// The maximum number of passwords that are hashed or compared at the same time. Each uses a core for tens of
 /// milliseconds.
@@ -25,23 +25,30 @@ const PASSWORDS_AT_ONCE: usize = 2;
 /// The maximum number of passwords that wait for this. More of them would time out.
 const PASSWORDS_WAITING: usize = 256;
 
-/// Authenticates the callers of this member.
+/// Authenticates the callers of this member, and checks their permissions.
 pub(crate) struct Authenticator {
+    log: Arc<ReplicatedLog>,
     pub(crate) state: AuthState,
     tokens: Tokens,
     bcrypt_cost: u32,
     /// Whether the common name of a verified client certificate is used as the user name: `--client-cert-auth`.
-    uses_common_names: bool,
+    pub(crate) uses_common_names: bool,
     passwords: FairQueue,
     /// The auth revision, or 0 while authentication is disabled.
-    revision: watch::Sender<u64>,
+    pub(crate) revision: watch::Sender<u64>,
 }
 
 impl Authenticator {
-    pub(crate) fn new(state: AuthState, tokens: Tokens, bcrypt_cost: u32, uses_common_names: bool) -> Self {
+    pub(crate) fn new(
+        log: Arc<ReplicatedLog>,
+        state: AuthState,
+        tokens: Tokens,
+        bcrypt_cost: u32,
+        uses_common_names: bool,
+    ) -> Self {
         let passwords = FairQueue::new(PASSWORDS_AT_ONCE, PASSWORDS_WAITING);
         let revision = watch::Sender::new(revision(&state));
-        Self { state, tokens, bcrypt_cost, uses_common_names, passwords, revision }
+        Self { log, state, tokens, bcrypt_cost, uses_common_names, passwords, revision }
     }
 
     /// Updates the tokens after a log entry, and notifies receivers if users or roles have changed. Called on the
@@ -51,14 +58,7 @@ impl Authenticator {
         let now = revision(&self.state);
         self.revision.send_if_modified(|known| std::mem::replace(known, now) != now);
     }
-}
 
-fn revision(state: &AuthState) -> u64 {
-    let accounts = state.get();
-    if accounts.is_enabled() { accounts.revision() } else { 0 }
-}
-
-impl ServerReplica {
     /// Returns the user of a caller. Returns `None` if authentication is disabled, or if the caller has no
     /// credentials.
     ///
@@ -68,10 +68,8 @@ impl ServerReplica {
         let known = self.identify_now(caller);
         match (known, caller.token()) {
             // The token may belong to a login that this member has not applied yet.
-            (Err(Error::InvalidAuthToken), Some(token))
-                if self.authenticator().tokens.may_become_valid(token) =>
-            {
-                self.barrier(false).await?;
+            (Err(Error::InvalidAuthToken), Some(token)) if self.tokens.may_become_valid(token) => {
+                self.log.barrier(false).await?;
                 self.identify_now(caller)
             }
             (known, _) => known,
@@ -80,20 +78,19 @@ impl ServerReplica {
 
     /// Like [`Self::identify`], but does not wait for entries that are not applied yet.
     pub(crate) fn identify_now(&self, caller: &Caller) -> Result<Option<Identity>, Error> {
-        let authenticator = self.authenticator();
-        if !authenticator.state.is_enabled() {
+        if !self.state.is_enabled() {
             return Ok(None);
         }
-        let revision = authenticator.state.revision();
+        let revision = self.state.revision();
         let credentials = match caller {
             Caller::Anonymous => return Ok(None),
             Caller::User(user) => return Ok(Some(Identity::new(Arc::clone(user), revision))),
             Caller::Client(credentials) => credentials,
         };
         if let Some(token) = credentials.token() {
-            return authenticator.tokens.identify(token, revision).map(Some).ok_or(Error::InvalidAuthToken);
+            return self.tokens.identify(token, revision).map(Some).ok_or(Error::InvalidAuthToken);
         }
-        let name = credentials.common_name().filter(|_| authenticator.uses_common_names);
+        let name = credentials.common_name().filter(|_| self.uses_common_names);
         Ok(name.map(|name| Identity::new(Arc::clone(name), revision)))
     }
 
@@ -103,7 +100,7 @@ impl ServerReplica {
         caller: &Caller,
         check: impl FnOnce(&AuthStore, &Identity) -> Result<(), AuthError> + Send,
     ) -> Result<Option<Identity>, Error> {
-        if !self.authenticator().state.is_enabled() {
+        if !self.state.is_enabled() {
             return Ok(None);
         }
         let who = self.identify(caller).await?;
@@ -117,7 +114,7 @@ impl ServerReplica {
         caller: &Caller,
         check: impl FnOnce(&AuthStore, &Identity) -> Result<(), AuthError>,
     ) -> Result<(), Error> {
-        if !self.authenticator().state.is_enabled() {
+        if !self.state.is_enabled() {
             return Ok(());
         }
         self.check_for(self.identify_now(caller)?.as_ref(), check)
@@ -129,7 +126,7 @@ impl ServerReplica {
         check: impl FnOnce(&AuthStore, &Identity) -> Result<(), AuthError>,
     ) -> Result<(), Error> {
         let anonymous = Identity::new("", 0);
-        check(&self.authenticator().state.get(), who.unwrap_or(&anonymous)).map_err(auth_error)
+        check(&self.state.get(), who.unwrap_or(&anonymous)).map_err(auth_error)
     }
 
     /// Checks after a read that users and roles have not changed since the permission check.
@@ -138,15 +135,19 @@ impl ServerReplica {
     /// etcd `server/etcdserver/v3_server.go` `doSerialize`.
     pub(crate) fn check_auth_revision(&self, who: Option<&Identity>) -> Result<(), Error> {
         match who {
-            Some(who) if who.revision() != self.authenticator().state.revision() => {
-                Err(Error::AuthOldRevision)
-            }
+            Some(who) if who.revision() != self.state.revision() => Err(Error::AuthOldRevision),
             _ => Ok(()),
         }
     }
 
-    async fn authorize_access(&self, caller: &Caller, access: Access) -> Result<(), Error> {
-        if !self.authenticator().state.is_enabled() {
+    /// Returns an error if the caller is anonymous while authentication is enabled.
+    pub(crate) fn require_user(&self, who: Option<&Identity>) -> Result<(), Error> {
+        if who.is_none() && self.state.is_enabled() { Err(Error::UserEmpty) } else { Ok(()) }
+    }
+
+    /// Checks that the caller has an access level.
+    pub(crate) async fn authorize(&self, caller: &Caller, access: Access) -> Result<(), Error> {
+        if !self.state.is_enabled() {
             return Ok(());
         }
         match access {
@@ -160,26 +161,7 @@ impl ServerReplica {
     }
 }
 
-pub(crate) fn auth_error(error: AuthError) -> Error {
-    match error {
-        AuthError::RootUserNotExist => Error::RootUserNotExist,
-        AuthError::RootRoleNotExist => Error::RootRoleNotExist,
-        AuthError::UserExists => Error::UserAlreadyExists,
-        AuthError::UserEmpty => Error::UserEmpty,
-        AuthError::UserNotFound => Error::UserNotFound,
-        AuthError::RoleExists => Error::RoleAlreadyExists,
-        AuthError::RoleNotFound => Error::RoleNotFound,
-        AuthError::RoleEmpty => Error::RoleEmpty,
-        AuthError::PermissionNotGiven => Error::PermissionNotGiven,
-        AuthError::AuthFailed => Error::AuthFailed,
-        AuthError::PermissionDenied => Error::PermissionDenied,
-        AuthError::RoleNotGranted => Error::RoleNotGranted,
-        AuthError::PermissionNotGranted => Error::PermissionNotGranted,
-        AuthError::NotEnabled => Error::AuthNotEnabled,
-        AuthError::OldRevision => Error::AuthOldRevision,
-        AuthError::InvalidToken => Error::InvalidAuthToken,
-        AuthError::InvalidManagement => Error::InvalidAuthManagement,
-        // This error is not in etcd's error table.
-        other => Error::Unknown(format!("auth: {other}").into()),
-    }
+fn revision(state: &AuthState) -> u64 {
+    let accounts = state.get();
+    if accounts.is_enabled() { accounts.revision() } else { 0 }
 }

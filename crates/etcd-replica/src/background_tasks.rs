@@ -1,6 +1,7 @@
 //! The background tasks of a member. Each runs until the member stops.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
@@ -9,11 +10,8 @@ use crate::compaction::Retention;
 use crate::compaction::automatic::compact_automatically;
 use crate::corruption::checker::Checker;
 use crate::engine::Engine;
-use crate::leases::expiry::keep_leases;
 use crate::quota::watch_quota;
 use crate::v2::expiry::expire_v2_keys;
-use crate::versions::cluster_version::keep_cluster_version;
-use crate::versions::end_downgrade::end_downgrade;
 
 /// The options of the background tasks.
 #[derive(Debug, Clone)]
@@ -48,15 +46,13 @@ pub struct CorruptionChecks {
 impl Engine {
     /// Starts the background tasks. They end when the returned set is dropped; a task only ends by itself if it panics.
     pub fn start_background_tasks(&self) -> JoinSet<Infallible> {
-        let (options, local) = (&self.tasks, self.identity.member_id);
-        let (raft, replica) = (|| self.raft.clone(), || self.replica.clone());
-        let (cluster, client) = (|| self.cluster.clone(), || self.peer_client.clone());
+        let (options, replica) = (&self.tasks, || self.replica.clone());
         let mut tasks = JoinSet::new();
         tasks.spawn(watch_quota(replica()));
         tasks.spawn(compact_automatically(options.retention, replica()));
-        tasks.spawn(expire_v2_keys(raft(), self.v2_keys.clone(), replica()));
-        tasks.spawn(keep_leases(raft(), replica()));
-        tasks.spawn(keep_cluster_version(raft(), replica(), cluster(), client(), local));
+        tasks.spawn(expire_v2_keys(self.log.raft.clone(), self.v2_keys.clone(), replica()));
+        tasks.spawn(Arc::clone(&self.leases).expire());
+        tasks.spawn(Arc::clone(&self.versions).keep_cluster_version());
         if !options.corruption.interval.is_zero() {
             tasks.spawn(self.checker().check_periodically(options.corruption.interval));
         }
@@ -64,14 +60,7 @@ impl Engine {
             tasks.spawn(self.checker().check_compactions(interval));
         }
         if !options.downgrade_check_time.is_zero() {
-            tasks.spawn(end_downgrade(
-                options.downgrade_check_time,
-                raft(),
-                replica(),
-                cluster(),
-                client(),
-                local,
-            ));
+            tasks.spawn(Arc::clone(&self.versions).end_downgrades(options.downgrade_check_time));
         }
         tasks
     }
@@ -80,9 +69,8 @@ impl Engine {
     pub(crate) fn checker(&self) -> Checker {
         Checker {
             replica: self.replica.clone(),
-            cluster: self.cluster.clone(),
+            log: Arc::clone(&self.log),
             client: self.peer_client.clone(),
-            local: self.identity.member_id,
             timeout: self.tasks.corruption.response_timeout,
         }
     }

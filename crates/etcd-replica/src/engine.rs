@@ -4,51 +4,53 @@ mod lifecycle;
 pub(crate) mod metrics;
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use axum::Router;
 use etcd_api::Replica;
-use etcd_apply::{ClusterState, V2Keys};
+use etcd_apply::V2Keys;
 use etcd_consensus::Raft;
 use etcd_storage::Storage;
-use etcd_transport::{PeerClient, Transport, lease_routes, only_for_cluster};
+use etcd_transport::{PeerClient, lease_routes, only_for_cluster};
 use etcd_watch::Hub;
 use prometheus_client::registry::Registry;
 use tokio::sync::{Notify, watch};
 
 use crate::auth::{Authenticator, Tokens};
 use crate::background_tasks::TaskOptions;
-use crate::leases::LeaseDeps;
-use crate::leases::metrics::register_leases;
+use crate::leases::LeaseManager;
+use crate::log::ReplicatedLog;
+use crate::log::request_id::RequestIds;
+use crate::log::waiters::Waiters;
 use crate::machine::slow_apply::SlowApply;
 use crate::machine::{ApplyDeps, ReplicatedMachine};
-use crate::membership::metrics::{Gate, register_cluster};
+use crate::membership::MembershipManager;
+use crate::membership::metrics::{ClusterMetrics, Gate, Promotions};
 use crate::options::Options;
 use crate::peers::node::{Mismatch, PeerNode, ReceiveTimes};
 use crate::peers::outbox::PeerOutbox;
 use crate::peers::{Network, port};
-use crate::replica::request_id::RequestIds;
-use crate::replica::waiters::{Applied, Waiters};
+use crate::quota::limit::Quota;
 use crate::replica::{ReplicaDeps, ServerReplica};
 use crate::stored::{Identity, Stored};
+use crate::versions::VersionManager;
 pub use lifecycle::ExitReason;
 
 /// The replicated part of a running member. The crate's documentation has the order of the calls.
 pub struct Engine {
     pub(crate) identity: Identity,
-    pub(crate) raft: Raft,
+    pub(crate) log: Arc<ReplicatedLog>,
     pub(crate) replica: ServerReplica,
+    pub(crate) leases: Arc<LeaseManager>,
+    pub(crate) versions: Arc<VersionManager>,
+    membership: Arc<MembershipManager>,
     pub(crate) v2_keys: V2Keys,
-    pub(crate) cluster: ClusterState,
     pub(crate) peer_client: PeerClient,
     pub(crate) tasks: TaskOptions,
-    transport: Transport,
     /// The latest reason why the cluster may refuse this member.
     mismatch: Arc<watch::Sender<Option<Mismatch>>>,
-    election_timeout: Duration,
     hub: Hub,
     storage: Storage,
-    waiters: Arc<Waiters<Applied>>,
 }
 
 /// The engine cannot start.
@@ -96,55 +98,80 @@ impl Engine {
         let peer_client = network.client(&identity);
         let transport = network.connect(&identity, node, registry)?;
 
-        options.replica().quota.log();
+        let quota = Quota::new(options.quota_backend_bytes);
+        quota.log();
         let ids = Arc::new(RequestIds::new(identity.member_id, started_ms));
         let slow_apply = Arc::new(SlowApply::new(options.warning_apply_duration));
         let waiters = Arc::new(Waiters::new());
+        let log = Arc::new(ReplicatedLog {
+            member_id: identity.member_id,
+            raft: raft.clone(),
+            cluster: cluster.clone(),
+            transport: transport.clone(),
+            ids: Arc::clone(&ids),
+            waiters: Arc::clone(&waiters),
+            max_request_bytes: options.max_request_bytes,
+            request_timeout: options.request_timeout,
+            election_timeout: options.election_timeout,
+            prefers_revocations: options.prefers_revocations,
+        });
         let leases_changed = Arc::new(Notify::new());
         let store = machine.store().clone();
         let users = machine.auth().clone();
-        let authenticator =
-            Authenticator::new(users.clone(), tokens, options.bcrypt_cost, options.uses_common_names);
+        let authenticator = Authenticator::new(
+            Arc::clone(&log),
+            users.clone(),
+            tokens,
+            options.bcrypt_cost,
+            options.uses_common_names,
+        );
         let authenticator = Arc::new(authenticator);
         // The state machine wakes the writing client before the watchers.
         let mut watching = etcd_watch::Options::default();
         watching.wakes_on_request = true;
         let hub = Hub::start(store.clone(), watching)?;
         let v2_keys = machine.v2().clone();
-        let leases = LeaseDeps::new(
-            machine.leases().clone(),
-            Arc::clone(&leases_changed),
-            transport.lease_client(),
+        let (lessor, changed) = (machine.leases().clone(), Arc::clone(&leases_changed));
+        let leases = Arc::new(LeaseManager::new(
+            Arc::clone(&log),
+            Arc::clone(&authenticator),
+            lessor,
+            changed,
             options.leases(),
-        );
-        let replica = ServerReplica::new(
-            ReplicaDeps {
-                cluster_id: identity.cluster_id(),
-                member_id: identity.member_id,
-                raft: raft.clone(),
-                store: store.clone(),
-                hub: hub.clone(),
-                storage: storage.clone(),
-                cluster: cluster.clone(),
-                authenticator: Arc::clone(&authenticator),
-                alarms: machine.alarms().clone(),
-                downgrade: machine.downgrade().clone(),
-                waiters: Arc::clone(&waiters),
-                ids: Arc::clone(&ids),
-                leases,
-                transport: transport.clone(),
-                peer_client: peer_client.clone(),
-                mismatch: mismatch.subscribe(),
-            },
-            options.replica(),
-        );
+        ));
+        let membership = Arc::new(MembershipManager {
+            log: Arc::clone(&log),
+            peer_client: peer_client.clone(),
+            mismatch: mismatch.subscribe(),
+            is_strict: options.strict_reconfig_check,
+            promotions: Promotions::default(),
+        });
+        let versions = Arc::new(VersionManager {
+            log: Arc::clone(&log),
+            downgrade: machine.downgrade().clone(),
+            client: peer_client.clone(),
+        });
+        let deps = ReplicaDeps {
+            cluster_id: identity.cluster_id(),
+            log: Arc::clone(&log),
+            auth: Arc::clone(&authenticator),
+            leases: Arc::clone(&leases),
+            membership: Arc::clone(&membership),
+            versions: Arc::clone(&versions),
+            store: store.clone(),
+            hub: hub.clone(),
+            storage: storage.clone(),
+            alarms: machine.alarms().clone(),
+            quota,
+        };
+        let replica = ServerReplica::new(deps, registry);
         let machine = ReplicatedMachine::new(
             machine,
             storage.clone(),
             ApplyDeps {
                 local: identity.member_id,
                 snap_dir,
-                cluster: cluster.clone(),
+                cluster,
                 authenticator,
                 ids,
                 slow_apply: Arc::clone(&slow_apply),
@@ -156,35 +183,25 @@ impl Engine {
                 installing: metrics::register_installing(registry),
             },
         );
-        prepared.start(wal, machine, Arc::new(PeerOutbox::new(transport.clone())))?;
+        prepared.start(wal, machine, Arc::new(PeerOutbox::new(transport)))?;
 
-        metrics::register(
-            registry,
-            raft.clone(),
-            store,
-            storage.clone(),
-            users.clone(),
-            slow_apply,
-            Arc::clone(&waiters),
-        );
-        register_leases(registry, replica.clone());
+        metrics::register(registry, raft, store, storage.clone(), users, slow_apply, waiters);
+        registry.register_collector(Box::new(Arc::clone(&leases)));
         metrics::register_watch(registry, hub.clone());
-        replica.0.hash_times.register(registry);
-        let Options { tasks, election_timeout, .. } = options;
+        let tasks = options.tasks;
         Ok(Self {
             identity,
-            raft,
+            log,
             replica,
+            leases,
+            versions,
+            membership,
             v2_keys,
-            cluster,
             peer_client,
             tasks,
-            transport,
             mismatch,
-            election_timeout,
             hub,
             storage,
-            waiters,
         })
     }
 
@@ -194,8 +211,8 @@ impl Engine {
     }
 
     /// Returns the handle of Raft.
-    pub const fn raft(&self) -> &Raft {
-        &self.raft
+    pub fn raft(&self) -> &Raft {
+        &self.log.raft
     }
 
     /// Returns the member for the client API.
@@ -206,17 +223,25 @@ impl Engine {
     /// Returns the member for the v2 API.
     #[cfg(feature = "v2")]
     pub fn v2(&self) -> Arc<dyn etcd_v2api::V2> {
-        Arc::new(crate::v2::surface::ServerV2::new(self.replica.clone(), self.v2_keys.clone()))
+        Arc::new(crate::v2::service::ServerV2::new(
+            Arc::clone(&self.log),
+            self.replica.clone(),
+            self.v2_keys.clone(),
+        ))
     }
 
     /// Returns all routes of the peer port.
     pub fn peer_routes(&self) -> Router {
-        let calls = port::router(self.replica.clone()).merge(lease_routes(Arc::new(self.replica.clone())));
-        self.transport.router().merge(only_for_cluster(self.identity.cluster_id(), calls))
+        let calls =
+            port::router(self.replica.clone(), Arc::clone(&self.membership), Arc::clone(&self.versions));
+        let calls = calls.merge(lease_routes(self.leases.clone()));
+        self.log.transport.router().merge(only_for_cluster(self.identity.cluster_id(), calls))
     }
 
     /// Registers the metrics of members, alarms and these feature gates.
     pub fn register_cluster_metrics(&self, registry: &mut Registry, gates: Vec<Gate>) {
-        register_cluster(registry, self.replica.clone(), gates);
+        self.membership.promotions.register(registry);
+        let (log, replica) = (Arc::clone(&self.log), self.replica.clone());
+        registry.register_collector(Box::new(ClusterMetrics { log, replica, gates }));
     }
 }

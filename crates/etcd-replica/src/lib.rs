@@ -15,9 +15,12 @@ mod options;
 mod stored;
 
 mod background_tasks;
+mod errors;
+mod log;
 mod machine;
 mod peers;
 mod replica;
+mod response_limits;
 mod spans;
 
 mod auth;

@@ -20,11 +20,11 @@ use tokio::sync::{Notify, watch};
 use tracing::{error, info, warn};
 
 use crate::auth::Authenticator;
+use crate::log::request_id::RequestIds;
+use crate::log::waiters::{Applied, Waiters};
 use crate::machine::slow_apply::SlowApply;
 use crate::peers::node::Mismatch;
 use crate::peers::outbox::PinnedState;
-use crate::replica::request_id::RequestIds;
-use crate::replica::waiters::{Applied, Waiters};
 
 /// The parts of a member that are used or notified while entries are applied.
 pub(crate) struct ApplyDeps {

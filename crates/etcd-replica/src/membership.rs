@@ -6,21 +6,21 @@ pub(crate) mod mismatch;
 pub(crate) mod publish;
 pub(crate) mod waiting;
 
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use async_trait::async_trait;
-use etcd_api::{Caller, Error, MembersError, Membership};
+use etcd_api::{Caller, Error, MembersError};
 use etcd_apply::{ApplyError, Response};
 use etcd_consensus::Progress;
 use etcd_membership::{Change, Cluster, Member, MemberId};
-use etcd_proto::raftpb::ConfChange;
-use etcd_transport::PromoteError;
+use etcd_transport::{PeerClient, PromoteError};
+use tokio::sync::watch;
 use tracing::{debug, warn};
 
-use crate::leases::Leader;
+use crate::errors::{apply_error, unexpected};
+use crate::log::{LEADER_RETRY, Leader, ReplicatedLog};
+use crate::membership::metrics::Promotions;
 use crate::peers::node::Mismatch;
-use crate::replica::ServerReplica;
-use crate::replica::errors::{apply_error, submit_error, unexpected};
 
 /// A connection counts as steady after this time.
 ///
@@ -28,12 +28,23 @@ use crate::replica::errors::{apply_error, submit_error, unexpected};
 /// etcd `server/etcdserver/server.go` HealthInterval.
 const STEADY: Duration = Duration::from_secs(5);
 
-#[async_trait]
-impl Membership for ServerReplica {
-    async fn change_members(&self, caller: &Caller, change: Change) -> Result<Vec<Member>, MembersError> {
+/// Checks membership changes, and proposes them.
+pub(crate) struct MembershipManager {
+    pub(crate) log: Arc<ReplicatedLog>,
+    pub(crate) peer_client: PeerClient,
+    /// The latest reason why the cluster may refuse this member, such as its removal.
+    pub(crate) mismatch: watch::Receiver<Option<Mismatch>>,
+    /// Whether a quorum of started and connected members must remain after a change: `--strict-reconfig-check`.
+    pub(crate) is_strict: bool,
+    pub(crate) promotions: Promotions,
+}
+
+impl MembershipManager {
+    /// Changes the membership through the log. Returns all members after the change.
+    pub(crate) async fn change(&self, caller: &Caller, change: Change) -> Result<Vec<Member>, MembersError> {
         match &change {
             Change::Add(member) => self.check_add(member)?,
-            Change::Remove(id) if *id == self.0.member_id => return Box::pin(self.remove_self()).await,
+            Change::Remove(id) if *id == self.log.member_id => return Box::pin(self.remove_self()).await,
             Change::Remove(id) => self.check_remove(*id)?,
             Change::Update { .. } => {}
             // Only the leader knows how many entries a learner has.
@@ -41,27 +52,25 @@ impl Membership for ServerReplica {
         }
         self.propose_change(&change).await
     }
-}
 
-impl ServerReplica {
     /// Promotes a learner. This member must be the leader.
     ///
     /// # Errors
     /// [`Error::NotLeader`] if it is not.
     pub(crate) async fn promote(&self, id: MemberId) -> Result<Vec<Member>, MembersError> {
         let outcome = self.decide_promotion(id).await;
-        self.0.promotions.count(&outcome);
+        self.promotions.count(&outcome);
         outcome
     }
 
     async fn decide_promotion(&self, id: MemberId) -> Result<Vec<Member>, MembersError> {
-        self.barrier(false).await?;
-        let Some(progress) = self.0.raft.progress().await else { return Err(Error::NotLeader.into()) };
-        if !is_in_sync(&progress, self.0.member_id, id) {
+        self.log.barrier(false).await?;
+        let Some(progress) = self.log.raft.progress().await else { return Err(Error::NotLeader.into()) };
+        if !is_in_sync(&progress, self.log.member_id, id) {
             warn!(member_id = %id, "rejecting promote learner: learner is not ready");
             return Err(MembersError::LearnerNotReady);
         }
-        if self.is_strict() && !self.0.cluster.get().is_ready_to_promote() {
+        if self.is_strict && !self.log.cluster.get().is_ready_to_promote() {
             return Err(MembersError::NotEnoughStarted);
         }
         self.propose_change(&Change::Promote(id)).await
@@ -70,15 +79,15 @@ impl ServerReplica {
     /// Removes this member. The others close their connections to it when they apply the change, so it may never get
     /// the commit. Then it learns of its removal from their refusals.
     async fn remove_self(&self) -> Result<Vec<Member>, MembersError> {
-        let id = self.0.member_id;
+        let id = self.log.member_id;
         self.check_remove(id)?;
-        let mut mismatch = self.0.mismatch.clone();
+        let mut mismatch = self.mismatch.clone();
         let refused = mismatch.wait_for(|now| matches!(now, Some(Mismatch::Removed { .. })));
         let change = Change::Remove(id);
         tokio::select! {
             outcome = self.propose_change(&change) => outcome,
             true = async { refused.await.is_ok() } => {
-                Ok(self.0.cluster.members().into_iter().filter(|member| member.id != id).collect())
+                Ok(self.log.cluster.members().into_iter().filter(|member| member.id != id).collect())
             }
         }
     }
@@ -87,7 +96,7 @@ impl ServerReplica {
     async fn promote_at_leader(&self, caller: &Caller, id: MemberId) -> Result<Vec<Member>, MembersError> {
         let attempts = async {
             loop {
-                match self.leader() {
+                match self.log.leader() {
                     Leader::Here => match self.promote(id).await {
                         Err(MembersError::Server(Error::NotLeader)) => {}
                         outcome => return outcome,
@@ -99,12 +108,12 @@ impl ServerReplica {
                     }
                     Leader::None => {}
                 }
-                self.await_leader().await;
+                tokio::time::sleep(LEADER_RETRY).await;
             }
         };
-        match tokio::time::timeout(self.request_timeout(), attempts).await {
+        match tokio::time::timeout(self.log.request_timeout, attempts).await {
             Ok(outcome) => outcome,
-            Err(_elapsed) => Err(self.timed_out(self.request_timeout()).into()),
+            Err(_elapsed) => Err(self.log.timed_out(self.log.request_timeout).into()),
         }
     }
 
@@ -117,7 +126,7 @@ impl ServerReplica {
     ) -> Option<Result<Vec<Member>, MembersError>> {
         let token = caller.token();
         for url in urls {
-            match self.0.peer_client.promote(url, id, token, self.request_timeout()).await {
+            match self.peer_client.promote(url, id, token, self.log.request_timeout).await {
                 Ok(members) => return Some(Ok(members)),
                 Err(PromoteError::Refused(refused)) => return Some(Err(refused.into())),
                 Err(PromoteError::LearnerNotReady) => return Some(Err(MembersError::LearnerNotReady)),
@@ -131,10 +140,10 @@ impl ServerReplica {
     /// # Source
     /// etcd `server/etcdserver/server.go` mayAddMember.
     fn check_add(&self, member: &Member) -> Result<(), MembersError> {
-        if !self.is_strict() {
+        if !self.is_strict {
             return Ok(());
         }
-        let cluster = self.0.cluster.get();
+        let cluster = self.log.cluster.get();
         if !member.is_learner && !cluster.is_ready_to_add_voter() {
             warn!("rejecting member add request; not enough healthy members");
             return Err(MembersError::NotEnoughStarted);
@@ -154,8 +163,8 @@ impl ServerReplica {
     /// # Source
     /// etcd `server/etcdserver/server.go` mayRemoveMember.
     fn check_remove(&self, id: MemberId) -> Result<(), MembersError> {
-        let cluster = self.0.cluster.get();
-        if !self.is_strict() || cluster.member(id).is_some_and(|member| member.is_learner) {
+        let cluster = self.log.cluster.get();
+        if !self.is_strict || cluster.member(id).is_some_and(|member| member.is_learner) {
             return Ok(());
         }
         if !cluster.is_ready_to_remove_voter(id) {
@@ -163,7 +172,7 @@ impl ServerReplica {
             return Err(MembersError::NotEnoughStarted);
         }
         // A disconnected member is not part of the active quorum, so its removal cannot break it.
-        if id != self.0.member_id && self.connected_since(id).is_none() {
+        if id != self.log.member_id && self.log.connected_since(id).is_none() {
             return Ok(());
         }
         let left = cluster.voters().count().saturating_sub(1);
@@ -178,39 +187,19 @@ impl ServerReplica {
         Ok(())
     }
 
-    /// `--strict-reconfig-check`
-    fn is_strict(&self) -> bool {
-        self.0.options.strict_reconfig_check
-    }
-
     /// Returns the number of voters with a steady connection, including this member.
     fn steady_voters(&self, cluster: &Cluster) -> usize {
-        let own = self.0.member_id;
+        let own = self.log.member_id;
         let is_steady = |since: SystemTime| since.elapsed().is_ok_and(|connected| connected >= STEADY);
         cluster
             .voters()
-            .filter(|member| member.id == own || self.connected_since(member.id).is_some_and(is_steady))
+            .filter(|member| member.id == own || self.log.connected_since(member.id).is_some_and(is_steady))
             .count()
-    }
-
-    fn connected_since(&self, id: MemberId) -> Option<SystemTime> {
-        self.0.transport.peer_status().into_iter().find(|peer| peer.id == id)?.active_since
-    }
-
-    /// Returns the ids of removed members.
-    pub(crate) fn removed_members(&self) -> Vec<MemberId> {
-        self.0.cluster.get().removed().collect()
     }
 
     /// Proposes a change, and waits until this member has applied it.
     async fn propose_change(&self, change: &Change) -> Result<Vec<Member>, MembersError> {
-        let (kind, context) = change.encode();
-        let id = self.0.ids.next();
-        let node_id = change.id().get();
-        let change = ConfChange { id, r#type: kind as i32, node_id, context: context.into() };
-        let mut waiting = self.0.waiters.register(id);
-        self.0.raft.propose_conf_change(change).map_err(submit_error)?;
-        match self.outcome(&mut waiting).await? {
+        match self.log.submit_change(change).await? {
             Ok(Response::Members(members)) => Ok(members),
             Ok(other) => Err(unexpected(&other).into()),
             Err(ApplyError::Membership(refused)) => Err(MembersError::Refused(refused)),

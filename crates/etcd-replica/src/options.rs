@@ -1,4 +1,4 @@
-//! The options of the engine, and their parts for Raft, requests and leases.
+//! The options of the engine, and their parts for Raft and leases.
 
 use std::time::Duration;
 
@@ -7,8 +7,6 @@ use etcd_membership::MemberId;
 
 use crate::background_tasks::TaskOptions;
 use crate::leases::LeaseOptions;
-use crate::quota::limit::Quota;
-use crate::replica::ReplicaOptions;
 
 /// The options of an [`Engine`](crate::Engine).
 #[derive(Debug)]
@@ -27,7 +25,7 @@ pub struct Options {
     pub request_timeout: Duration,
     /// The maximum size of a log entry.
     pub max_request_bytes: usize,
-    /// The quota of the database; see [`Quota::new`].
+    /// The quota of the database; see [`Quota::new`](crate::Quota::new).
     pub quota_backend_bytes: i64,
     /// The minimum TTL of a lease in seconds.
     pub min_lease_ttl: i64,
@@ -62,17 +60,6 @@ impl Options {
         options.catch_up_entries = self.snapshot_catchup_entries;
         options.proposal_timeout = self.request_timeout;
         options
-    }
-
-    pub(crate) fn replica(&self) -> ReplicaOptions {
-        ReplicaOptions {
-            max_request_bytes: self.max_request_bytes,
-            request_timeout: self.request_timeout,
-            election_timeout: self.election_timeout,
-            quota: Quota::new(self.quota_backend_bytes),
-            strict_reconfig_check: self.strict_reconfig_check,
-            prefers_revocations: self.prefers_revocations,
-        }
     }
 
     pub(crate) fn leases(&self) -> LeaseOptions {

@@ -2,4 +2,4 @@
 
 pub(crate) mod expiry;
 #[cfg(feature = "v2")]
-pub(crate) mod surface;
+pub(crate) mod service;

@@ -4,19 +4,18 @@
 //! etcd can neither join nor start. So a member does not report its own version, but that of its cluster. The cluster
 //! then keeps its version, and older members can return, until an operator raises the version.
 
-pub(crate) mod cluster_version;
+mod cluster_version;
 mod downgrade;
-pub(crate) mod end_downgrade;
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use etcd_apply::ClusterState;
-use etcd_consensus::Raft;
-use etcd_membership::{Cluster, ClusterVersion, Member, MemberId, Version};
+use etcd_apply::DowngradeState;
+use etcd_membership::{Cluster, ClusterVersion, Member, Version};
 use etcd_transport::PeerClient;
 use tracing::debug;
 
-use crate::stored::Identity;
+use crate::log::ReplicatedLog;
 
 /// The version of etcd whose API this server implements. Clients get this version; peers get that of the cluster.
 pub const API_VERSION: &str = "3.7.1";
@@ -26,6 +25,9 @@ pub(crate) const MIN_CLUSTER_VERSION: &str = "3.5.0";
 
 /// The version of etcd whose peer protocol this server implements. It is the newest cluster version.
 pub const PEER_VERSION: Version = Version::new(3, 7, 0);
+
+/// The first cluster version with a storage version.
+const FIRST_STORAGE_VERSION: ClusterVersion = ClusterVersion::new(3, 6);
 
 /// The timeout for the response of a member.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -53,21 +55,55 @@ impl MemberVersion {
     }
 }
 
-/// Requests the versions of all members. Returns `None` if a member does not answer.
-pub(crate) async fn of_all(
-    cluster: &Cluster,
-    client: &PeerClient,
-    local: MemberId,
-) -> Option<Vec<MemberVersion>> {
-    let mut versions = vec![MemberVersion::local(cluster.version())];
-    for member in cluster.members().filter(|member| member.id != local) {
-        versions.push(of(member, client).await?);
+/// Sets the cluster version, and handles downgrades.
+pub(crate) struct VersionManager {
+    pub(crate) log: Arc<ReplicatedLog>,
+    pub(crate) downgrade: DowngradeState,
+    pub(crate) client: PeerClient,
+}
+
+impl VersionManager {
+    /// Requests the versions of all members. Returns `None` if a member does not respond.
+    async fn of_all(&self, cluster: &Cluster) -> Option<Vec<MemberVersion>> {
+        let mut versions = vec![MemberVersion::local(cluster.version())];
+        for member in cluster.members().filter(|member| member.id != self.log.member_id) {
+            versions.push(of(member, &self.client).await?);
+        }
+        Some(versions)
     }
-    Some(versions)
+
+    /// Waits until the cluster has a leader. Meanwhile checks that no member is too old to read the log entries of this
+    /// one.
+    ///
+    /// # Errors
+    /// If a member is too old. The text is one line for the operator.
+    pub(crate) async fn refuse_old_members(&self, initial: &Cluster) -> Result<(), String> {
+        loop {
+            if self.log.cluster.get().version().is_some_and(|version| version >= ClusterVersion::OLDEST) {
+                return Ok(());
+            }
+            // Read before the requests, so that the members of the leader's quorum were already running when they are
+            // asked.
+            let has_leader = self.log.raft.status().leader != 0;
+            for member in initial.members().filter(|member| member.id != self.log.member_id) {
+                let version = of(member, &self.client).await.map(|version| version.reported);
+                if let Some(version) = version.filter(|version| version.cluster() < ClusterVersion::OLDEST) {
+                    let (name, oldest) = (&member.name, ClusterVersion::OLDEST.short());
+                    return Err(format!(
+                        "member {name} runs etcd {version}, and this server can only be in a cluster with etcd {oldest} and later"
+                    ));
+                }
+            }
+            if has_leader {
+                return Ok(());
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
 }
 
 /// Requests the versions of a member.
-pub(crate) async fn of(member: &Member, client: &PeerClient) -> Option<MemberVersion> {
+async fn of(member: &Member, client: &PeerClient) -> Option<MemberVersion> {
     for url in &member.peer_urls {
         match client.fetch_version(url, TIMEOUT).await {
             Ok(versions) => {
@@ -80,38 +116,9 @@ pub(crate) async fn of(member: &Member, client: &PeerClient) -> Option<MemberVer
     None
 }
 
-/// Waits until the cluster has a leader. Meanwhile checks that no member is too old to read the log entries of this
-/// one.
-///
-/// # Errors
-/// If a member is too old. The text is one line for the operator.
-pub(crate) async fn refuse_old_members(
-    raft: &Raft,
-    cluster: &ClusterState,
-    identity: &Identity,
-    client: &PeerClient,
-) -> Result<(), String> {
-    loop {
-        if cluster.get().version().is_some_and(|version| version >= ClusterVersion::OLDEST) {
-            return Ok(());
-        }
-        // Read before the requests, so that the members of the leader's quorum were already running when they are
-        // asked.
-        let has_leader = raft.status().leader != 0;
-        for member in identity.initial.members().filter(|member| member.id != identity.member_id) {
-            let version = of(member, client).await.map(|version| version.reported);
-            if let Some(version) = version.filter(|version| version.cluster() < ClusterVersion::OLDEST) {
-                let (name, oldest) = (&member.name, ClusterVersion::OLDEST.short());
-                return Err(format!(
-                    "member {name} runs etcd {version}, and this server can only be in a cluster with etcd {oldest} and later"
-                ));
-            }
-        }
-        if has_leader {
-            return Ok(());
-        }
-        tokio::time::sleep(PAUSE).await;
-    }
+/// Returns the storage version. It is the same as the cluster version. Below 3.6 there is none, as in etcd.
+pub(crate) fn storage_version(cluster: Option<ClusterVersion>) -> Option<String> {
+    cluster.filter(|version| *version >= FIRST_STORAGE_VERSION).map(|version| version.to_string())
 }
 
 #[cfg(test)]

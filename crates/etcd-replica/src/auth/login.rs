@@ -11,14 +11,13 @@ use etcd_auth::{Identity, LoginCheck, password};
 use etcd_proto::etcdserverpb::InternalAuthenticateRequest;
 use tracing::{info, warn};
 
-use crate::auth::auth_error;
-use crate::replica::ServerReplica;
-use crate::replica::errors::unexpected;
+use super::Authenticator;
+use crate::errors::{auth_error, unexpected};
 
 /// The maximum number of attempts of a login. It is repeated if users or roles have changed meanwhile.
 const ATTEMPTS: usize = 16;
 
-impl ServerReplica {
+impl Authenticator {
     /// Checks the password, proposes the login, and returns the token. Password checks of different clients take
     /// turns.
     ///
@@ -30,31 +29,30 @@ impl ServerReplica {
         password: String,
         client: Option<IpAddr>,
     ) -> Result<String, Error> {
-        self.barrier(false).await?;
-        let authenticator = Arc::clone(self.authenticator());
+        self.log.barrier(false).await?;
         let password: Arc<str> = password.into();
         // The last check that the password has passed. An equal check need not be repeated.
         let mut passed = None;
         for _ in 0..ATTEMPTS {
-            let accounts = authenticator.state.get();
-            let check = accounts.login_check(&name, authenticator.bcrypt_cost).map_err(auth_error)?;
+            let accounts = self.state.get();
+            let check = accounts.login_check(&name, self.bcrypt_cost).map_err(auth_error)?;
             if passed.as_ref() != Some(&check) {
                 passed = Some(self.compare(&name, &password, check, client).await?);
             }
-            let secret = authenticator.tokens.secret();
+            let secret = self.tokens.secret();
             let entry = InternalAuthenticateRequest {
                 name: name.clone(),
                 password: String::new(),
                 simple_token: secret.clone(),
             };
             // The entry has no user, because the client is not authenticated yet.
-            let response = self.propose_by(None, Request::Auth(AuthRequest::Authenticate(entry))).await?;
+            let response = self.log.propose(None, Request::Auth(AuthRequest::Authenticate(entry))).await?;
             let Response::LoggedIn { index, auth_revision } = response else {
                 return Err(unexpected(&response));
             };
-            if accounts.revision() == authenticator.state.revision() {
+            if accounts.revision() == self.state.revision() {
                 let who = Identity::new(name, auth_revision);
-                return authenticator.tokens.issue(&who, &secret, index);
+                return self.tokens.issue(&who, &secret, index);
             }
             info!(user = name, "revision when password checked became stale; retrying");
         }
@@ -78,8 +76,8 @@ impl ServerReplica {
     }
 
     /// Returns the hash of a password in the format for log entries.
-    pub(crate) async fn hash(&self, password: String) -> Result<String, Error> {
-        let cost = self.authenticator().bcrypt_cost;
+    pub(super) async fn hash(&self, password: String) -> Result<String, Error> {
+        let cost = self.bcrypt_cost;
         let hash = move || password::hash(&password, cost, rand::random());
         // Only administrators can hash passwords. They count as one client.
         let hashed = self.with_password(None, hash).await?;
@@ -95,7 +93,7 @@ impl ServerReplica {
         client: Option<IpAddr>,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let done = self.authenticator().passwords.run(client, work);
-        tokio::time::timeout(self.request_timeout(), done).await.map_err(|_elapsed| Error::Timeout)?
+        let done = self.passwords.run(client, work);
+        tokio::time::timeout(self.log.request_timeout, done).await.map_err(|_elapsed| Error::Timeout)?
     }
 }

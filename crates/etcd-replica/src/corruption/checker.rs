@@ -1,25 +1,25 @@
 //! Compares the data of members: each member once before it serves clients, and the leader periodically.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_api::{Error, Replica as _};
-use etcd_apply::ClusterState;
 use etcd_membership::MemberId;
 use etcd_transport::{HashKvError, HashKvReply, PeerClient};
 use tracing::{debug, error, info, warn};
 
 use crate::corruption;
 use crate::corruption::{OwnHash, PeerHash, Verdict};
+use crate::log::ReplicatedLog;
 use crate::replica::ServerReplica;
 
 /// The parts of a member that the checks use.
 #[derive(Clone)]
 pub(crate) struct Checker {
     pub(crate) replica: ServerReplica,
-    pub(crate) cluster: ClusterState,
+    pub(crate) log: Arc<ReplicatedLog>,
     pub(crate) client: PeerClient,
-    pub(crate) local: MemberId,
     /// The timeout for the response of a member.
     pub(crate) timeout: Duration,
 }
@@ -31,26 +31,28 @@ impl Checker {
     /// If a peer has different data. The text is one line for the operator. Peers that do not answer, or whose hash
     /// cannot be compared, are skipped.
     pub(crate) async fn check_before_serving(&self) -> Result<(), String> {
-        info!(member_id = %self.local, "starting initial corruption check");
-        let own =
-            self.own().await.map_err(|error| format!("{} failed to fetch hash ({error})", self.local))?;
-        let peers = self.ask(own.hash.hash_revision).await;
+        info!(member_id = %self.log.member_id, "starting initial corruption check");
+        let own = self
+            .own()
+            .await
+            .map_err(|error| format!("{} failed to fetch hash ({error})", self.log.member_id))?;
+        let peers = self.peer_hashes(own.hash.hash_revision).await;
         let differing = corruption::differing(own.hash, &peers);
         if differing.is_empty() {
-            info!(member_id = %self.local, "initial corruption checking passed; no corruption");
+            info!(member_id = %self.log.member_id, "initial corruption checking passed; no corruption");
             return Ok(());
         }
         for peer_id in differing {
             warn!(%peer_id, revision = own.hash.hash_revision, hash = own.hash.hash, "found different hash values from remote peer");
         }
-        Err(format!("{} found data inconsistency with peers", self.local))
+        Err(format!("{} found data inconsistency with peers", self.log.member_id))
     }
 
     /// Compares the members every `interval` while this member is the leader. Runs until dropped.
     pub(crate) async fn check_periodically(self, interval: Duration) -> Infallible {
         loop {
             tokio::time::sleep(interval).await;
-            if !self.leads() {
+            if !self.log.is_leader() {
                 continue;
             }
             if let Err(error) = self.check_now().await {
@@ -64,8 +66,8 @@ impl Checker {
         let mut checked = 0;
         loop {
             tokio::time::sleep(interval).await;
-            if self.leads() {
-                info!(member_id = %self.local, "starting compact hash check");
+            if self.log.is_leader() {
+                info!(member_id = %self.log.member_id, "starting compact hash check");
                 checked = self.check_compactions_after(checked).await;
                 info!(revision = checked, "finished compaction hash check");
             }
@@ -74,11 +76,11 @@ impl Checker {
 
     async fn check_now(&self) -> Result<(), Error> {
         let before = self.own().await?;
-        let peers = self.ask(before.hash.hash_revision).await;
+        let peers = self.peer_hashes(before.hash.hash_revision).await;
         self.replica.linearize().await?;
         let after = self.own().await?;
         let checked = peers.iter().filter(|(_, response)| response.is_some()).count();
-        match corruption::periodic(self.local, before, after, &peers) {
+        match corruption::periodic(self.log.member_id, before, after, &peers) {
             None => info!(checked, "finished peer corruption check"),
             Some(peer_id) => {
                 error!(%peer_id, revision = before.hash.hash_revision, "found hash mismatch");
@@ -93,8 +95,8 @@ impl Checker {
     async fn check_compactions_after(&self, checked: i64) -> i64 {
         let hashes = self.replica.compaction_hashes();
         for own in hashes.into_iter().rev().filter(|hash| hash.hash_revision > checked) {
-            let peers = self.ask(own.hash_revision).await;
-            let corrupt = match corruption::compacted(self.local, own, &peers) {
+            let peers = self.peer_hashes(own.hash_revision).await;
+            let corrupt = match corruption::compacted(self.log.member_id, own, &peers) {
                 Verdict::Open => continue,
                 Verdict::Same => Vec::new(),
                 // It is not known which member is corrupt, so the alarm is for the whole cluster.
@@ -113,11 +115,6 @@ impl Checker {
         checked
     }
 
-    fn leads(&self) -> bool {
-        let member_view = self.replica.member_view();
-        member_view.leader == member_view.member_id.get()
-    }
-
     async fn own(&self) -> Result<OwnHash, Error> {
         let found = self.replica.hash_kv(0).await?;
         let hash = etcd_mvcc::HashKv {
@@ -129,15 +126,15 @@ impl Checker {
     }
 
     /// Requests the hashes of all other members at the same time.
-    async fn ask(&self, revision: i64) -> Vec<PeerHash> {
-        let mut questions = tokio::task::JoinSet::new();
-        for member in self.cluster.members() {
-            if member.id != self.local {
+    async fn peer_hashes(&self, revision: i64) -> Vec<PeerHash> {
+        let mut requests = tokio::task::JoinSet::new();
+        for member in self.log.cluster.members() {
+            if member.id != self.log.member_id {
                 let (client, timeout) = (self.client.clone(), self.timeout);
-                questions.spawn(async move { (member.id, fetch(&client, &member, revision, timeout).await) });
+                requests.spawn(async move { (member.id, fetch(&client, &member, revision, timeout).await) });
             }
         }
-        questions.join_all().await
+        requests.join_all().await
     }
 }
 

@@ -10,7 +10,6 @@ use crate::leadership::transfer::transfer_leadership;
 use crate::membership::mismatch::wait_for_mismatch;
 use crate::membership::publish::publish;
 use crate::membership::waiting::report_waiting;
-use crate::versions::refuse_old_members;
 
 /// The reason why a member has stopped.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,13 +25,13 @@ pub enum ExitReason {
 impl Engine {
     /// Completes when the member cannot continue, because Raft has stopped or the cluster refuses this member.
     pub fn failure(&self) -> impl Future<Output = ExitReason> + use<> {
-        let mut stopped = self.raft.stopped();
+        let mut stopped = self.log.raft.stopped();
         let refused = wait_for_mismatch(
             self.mismatch.subscribe(),
-            self.raft.clone(),
+            self.log.raft.clone(),
             self.identity.clone(),
             self.peer_client.clone(),
-            self.election_timeout,
+            self.log.election_timeout,
         );
         async move {
             tokio::select! {
@@ -63,7 +62,7 @@ impl Engine {
 
     /// Transfers the leadership to another voter, if this member is the leader. Takes at most two seconds.
     pub async fn transfer_leadership(&self) {
-        transfer_leadership(self, self.identity.member_id).await;
+        transfer_leadership(&self.log).await;
     }
 
     /// Ends all watch streams. They do not end by themselves.
@@ -74,12 +73,12 @@ impl Engine {
 
     /// Stops the threads of Raft, and closes the connections to other members. Requests that wait for a proposal fail.
     pub async fn stop(&self) {
-        let raft = self.raft.clone();
+        let raft = self.log.raft.clone();
         if tokio::task::spawn_blocking(move || raft.stop()).await.is_err() {
             error!("the raft threads have failed");
         }
-        self.waiters.abandon();
-        self.transport.stop().await;
+        self.log.waiters.abandon();
+        self.log.transport.stop().await;
     }
 
     /// Closes the database. [`Engine::stop`] must have completed.
@@ -91,16 +90,16 @@ impl Engine {
 
     async fn publish(&self) -> Result<(), String> {
         let Self { identity, tasks, .. } = self;
-        refuse_old_members(&self.raft, &self.cluster, identity, &self.peer_client).await?;
-        let published = publish(&self.replica, identity.member_id, &tasks.name, &tasks.client_urls).await;
+        self.versions.refuse_old_members(&identity.initial).await?;
+        let published = publish(&self.log, &tasks.name, &tasks.client_urls).await;
         published.map_err(|error| error.to_string())
     }
 
     /// Shortens the first election timeout, and logs which members are missing.
     async fn report_waiting(&self) -> Infallible {
         if self.tasks.fast_forward {
-            fast_forward(&self.raft, &self.transport, &self.identity.initial).await;
+            fast_forward(&self.log.raft, &self.log.transport, &self.identity.initial).await;
         }
-        report_waiting(&self.transport, &self.identity.initial, self.identity.member_id).await
+        report_waiting(&self.log.transport, &self.identity.initial, self.identity.member_id).await
     }
 }

@@ -16,8 +16,8 @@ use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
 use prometheus_client::registry::Registry;
 
+use crate::log::waiters::{Applied, Waiters};
 use crate::machine::slow_apply::SlowApply;
-use crate::replica::waiters::{Applied, Waiters};
 
 /// Registers the metrics of Raft, the store, the database and users.
 pub(crate) fn register(

@@ -7,7 +7,7 @@ use etcd_membership::MemberId;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use crate::engine::Engine;
+use crate::log::ReplicatedLog;
 
 /// The maximum time that the transfer can delay the stop.
 const LIMIT: Duration = Duration::from_secs(2);
@@ -16,16 +16,16 @@ const LIMIT: Duration = Duration::from_secs(2);
 const INTERVAL: Duration = Duration::from_millis(50);
 
 /// Transfers the leadership to another voter, if this member is the leader.
-pub(crate) async fn transfer_leadership(engine: &Engine, local: MemberId) {
-    if engine.raft.status().leader != local.get() {
+pub(crate) async fn transfer_leadership(log: &ReplicatedLog) {
+    if !log.is_leader() {
         info!("skipped leadership transfer; local server is not leader");
         return;
     }
-    if engine.cluster.get().voters().count() < 2 {
+    if log.cluster.get().voters().count() < 2 {
         info!("skipped leadership transfer for single voting member cluster");
         return;
     }
-    match timeout(LIMIT, transfer(&engine.raft, local)).await {
+    match timeout(LIMIT, transfer(&log.raft, log.member_id)).await {
         Ok(Some(leader)) => info!(to = %leader, "leadership transfer finished"),
         Ok(None) => warn!("leadership transfer failed: no other voter is connected"),
         Err(_elapsed) => warn!("leadership transfer failed: timed out"),

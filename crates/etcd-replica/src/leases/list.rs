@@ -1,14 +1,15 @@
 //! Lists leases and their keys. There may be millions, so they are read in parts or on a thread for blocking work.
 
+use std::sync::Arc;
+
 use etcd_api::{Caller, CancelCheck, Deferred, Error, Reply};
 use etcd_auth::Identity;
 use etcd_lease::LeaseId;
 use etcd_mvcc::{Budget, RangeError};
-use etcd_proto::etcdserverpb::LeaseTimeToLiveResponse;
 
-use crate::auth::auth_error;
-use crate::replica::ServerReplica;
-use crate::replica::responses::wait_for_capacity;
+use super::LeaseManager;
+use crate::errors::auth_error;
+use crate::response_limits::wait_for_capacity;
 
 /// The number of keys that are copied at once. The apply thread waits meanwhile.
 const PART: usize = 1000;
@@ -19,29 +20,9 @@ const KEY_OVERHEAD: usize = 64;
 /// The maximum number of leases that are listed at once on the thread of a connection.
 const FEW_LEASES: usize = 1000;
 
-impl ServerReplica {
-    /// Adds the keys of the lease to a response of the leader. All members know the keys, so the leader does not send
-    /// them.
-    pub(crate) async fn with_keys(
-        &self,
-        caller: &Caller,
-        found: LeaseTimeToLiveResponse,
-    ) -> Result<Reply<LeaseTimeToLiveResponse>, Error> {
-        // This member may be behind the leader.
-        self.barrier(false).await?;
-        let who = self.authorize_keys(caller, found.id).await?;
-        self.read(who, move |replica, budget| {
-            let id = found.id;
-            Ok(match replica.lease_keys(LeaseId::new(id), budget)? {
-                Some(keys) => LeaseTimeToLiveResponse { keys, ..found.clone() },
-                // The lease has ended meanwhile.
-                None => LeaseTimeToLiveResponse { id, ttl: -1, ..LeaseTimeToLiveResponse::default() },
-            })
-        })
-    }
-
+impl LeaseManager {
     /// Returns the keys of a lease, sorted, or `None` if the lease does not exist.
-    pub(crate) fn lease_keys(
+    pub(crate) fn keys(
         &self,
         id: LeaseId,
         budget: &mut Budget<'_>,
@@ -50,7 +31,7 @@ impl ServerReplica {
         let mut from = Vec::new();
         loop {
             let before = keys.len();
-            match self.leases().lessor.lock().keys_from(id, &from) {
+            match self.lessor.lock().keys_from(id, &from) {
                 Some(part) => keys.extend(part.take(PART).cloned()),
                 None => return Ok(None),
             }
@@ -68,25 +49,24 @@ impl ServerReplica {
     ///
     /// # Source
     /// etcd `server/etcdserver/v3_server.go` checkLeaseLeases.
-    pub(crate) async fn list_leases(&self, caller: &Caller) -> Result<Reply<Vec<i64>>, Error> {
+    pub(crate) async fn list(self: &Arc<Self>, caller: &Caller) -> Result<Reply<Vec<i64>>, Error> {
         wait_for_capacity().await?;
-        let who = self.check(caller, |_, _| Ok(())).await?;
-        self.require_user(who.as_ref())?;
-        let count = self.leases().lessor.lock().len();
+        let who = self.auth.check(caller, |_, _| Ok(())).await?;
+        self.auth.require_user(who.as_ref())?;
+        let count = self.lessor.lock().len();
         if count <= FEW_LEASES {
-            return Ok(self.lease_ids(who.as_ref(), &|| true)?.into());
+            return Ok(self.ids(who.as_ref(), &|| true)?.into());
         }
-        let replica = self.clone();
-        Ok(Reply::Deferred(Deferred::new(move |is_wanted| replica.lease_ids(who.as_ref(), is_wanted))))
+        let manager = Arc::clone(self);
+        Ok(Reply::Deferred(Deferred::new(move |is_wanted| manager.ids(who.as_ref(), is_wanted))))
     }
 
-    fn lease_ids(&self, who: Option<&Identity>, is_wanted: &CancelCheck<'_>) -> Result<Vec<i64>, Error> {
-        let leases = self.leases();
-        let mut found = leases.lessor.lock().deadlines(leases.now());
+    fn ids(&self, who: Option<&Identity>, is_wanted: &CancelCheck<'_>) -> Result<Vec<i64>, Error> {
+        let mut found = self.lessor.lock().deadlines(self.now());
         found.sort_unstable();
         let ids: Vec<i64> = found.into_iter().map(|(_, id)| id.get()).collect();
         if let Some(who) = who {
-            let users = self.authenticator().state.get();
+            let users = self.auth.state.get();
             for part in ids.chunks(PART) {
                 part.iter().try_for_each(|id| self.may_read_keys(&users, who, *id)).map_err(auth_error)?;
                 if !is_wanted() {
@@ -94,7 +74,7 @@ impl ServerReplica {
                 }
             }
         }
-        self.check_auth_revision(who)?;
+        self.auth.check_auth_revision(who)?;
         Ok(ids)
     }
 }

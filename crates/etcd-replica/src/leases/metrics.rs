@@ -1,33 +1,25 @@
 //! The metrics of leases, with etcd's names.
 
 use std::fmt;
+use std::sync::atomic::Ordering;
 
 use etcd_apply::TTL_BOUNDS;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric as _, NoLabelSet};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
-use prometheus_client::registry::Registry;
 
-use crate::replica::ServerReplica;
+use super::LeaseManager;
 
-/// Registers the metrics of leases.
-pub(crate) fn register_leases(registry: &mut Registry, replica: ServerReplica) {
-    registry.register_collector(Box::new(Leases(replica)));
-}
-
-struct Leases(ServerReplica);
-
-impl fmt::Debug for Leases {
+impl fmt::Debug for LeaseManager {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Leases")
+        f.write_str("LeaseManager")
     }
 }
 
-impl Collector for Leases {
+impl Collector for LeaseManager {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let leases = self.0.leases();
-        let stats = leases.lessor().stats();
+        let (stats, expired) = (self.lessor.stats(), self.expired.load(Ordering::Relaxed));
         let counters = [
             ("etcd_debugging_lease_granted", "The total number of granted leases", stats.granted),
             ("etcd_debugging_lease_revoked", "The total number of revoked leases", stats.revoked),
@@ -36,7 +28,7 @@ impl Collector for Leases {
                 "The number of renewed leases seen by the leader",
                 stats.renewed,
             ),
-            ("etcd_debugging_server_lease_expired", "The total number of expired leases", leases.expired()),
+            ("etcd_debugging_server_lease_expired", "The total number of expired leases", expired),
         ];
         for (name, help, value) in counters {
             let metric = encoder.encode_descriptor(name, help, None, MetricType::Counter)?;

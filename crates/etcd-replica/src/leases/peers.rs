@@ -9,45 +9,44 @@ use etcd_transport::{LeaderLeaseError, LeaseNode, LeaseRequestError};
 use tokio::time::timeout;
 use tracing::debug;
 
-use crate::leases::RenewError;
-use crate::replica::ServerReplica;
+use super::{LeaderError, LeaseManager};
 
-impl ServerReplica {
-    pub(crate) async fn renew_there(&self, urls: &[String], id: i64) -> Result<i64, RenewError> {
-        let (leases, patience) = (self.leases(), self.0.options.request_timeout);
+impl LeaseManager {
+    pub(super) async fn renew_there(&self, urls: &[String], id: i64) -> Result<i64, LeaderError> {
+        let timeout = self.log.request_timeout;
         for url in urls {
             // Without the gate, each renewal waits for a quorum, so the leader cannot renew a batch.
-            let renewed = match leases.options.fast_keep_alive {
-                true => leases.client.renew(url, id, patience).await,
-                false => leases.client.renew_alone(url, id, patience).await,
+            let renewed = match self.options.fast_keep_alive {
+                true => self.client.renew(url, id, timeout).await,
+                false => self.client.renew_alone(url, id, timeout).await,
             };
             match renewed {
                 Ok(ttl) => return Ok(ttl),
                 Err(error) => check_final(url, &error)?,
             }
         }
-        Err(RenewError::NotPrimary)
+        Err(LeaderError::NotPrimary)
     }
 
-    pub(crate) async fn time_to_live_there(
+    pub(super) async fn time_to_live_there(
         &self,
         urls: &[String],
         id: i64,
-    ) -> Result<LeaseTimeToLiveResponse, RenewError> {
+    ) -> Result<LeaseTimeToLiveResponse, LeaderError> {
         for url in urls {
-            match self.leases().client.time_to_live(url, id, self.0.options.request_timeout).await {
+            match self.client.time_to_live(url, id, self.log.request_timeout).await {
                 Ok(found) => return Ok(found),
                 Err(error) => check_final(url, &error)?,
             }
         }
-        Err(RenewError::NotPrimary)
+        Err(LeaderError::NotPrimary)
     }
 }
 
-/// Returns an error if the answer of the leader is final. Otherwise, the request can be repeated.
-fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), RenewError> {
+/// Returns an error if the response of the leader is final. Otherwise, the request can be repeated.
+fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), LeaderError> {
     match error {
-        LeaseRequestError::Refused(LeaderLeaseError::NotFound) => Err(RenewError::NotFound),
+        LeaseRequestError::Refused(LeaderLeaseError::NotFound) => Err(LeaderError::NotFound),
         _ => {
             debug!(url, %error, "the leader did not answer a lease request");
             Ok(())
@@ -55,16 +54,16 @@ fn check_final(url: &str, error: &LeaseRequestError) -> Result<(), RenewError> {
     }
 }
 
-/// Answers other members if this member is the leader.
+/// Serves other members if this member is the leader.
 #[async_trait]
-impl LeaseNode for ServerReplica {
+impl LeaseNode for LeaseManager {
     async fn renew(&self, id: i64) -> Result<i64, LeaderLeaseError> {
         if let Some(ttl) = self.try_renew(id).await {
             return Ok(ttl);
         }
         // Boxed, because it is rare and large.
-        let renewed = Box::pin(timeout(self.0.options.request_timeout, self.renew_here(id))).await;
-        renewed.unwrap_or(Err(RenewError::Behind)).map_err(LeaderLeaseError::from)
+        let renewed = Box::pin(timeout(self.log.request_timeout, self.renew_here(id))).await;
+        renewed.unwrap_or(Err(LeaderError::Behind)).map_err(LeaderLeaseError::from)
     }
 
     async fn try_renew(&self, id: i64) -> Option<i64> {
@@ -75,7 +74,7 @@ impl LeaseNode for ServerReplica {
     async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaderLeaseError> {
         let mut found = self.time_to_live_here(id, Failpoint::BeforeLookupWhenForwardLeaseTimeToLive).await?;
         if keys {
-            let keys = self.lease_keys(LeaseId::new(id), &mut Budget::unlimited());
+            let keys = self.keys(LeaseId::new(id), &mut Budget::unlimited());
             found.keys =
                 keys.map_err(|_unlimited| LeaderLeaseError::Behind)?.ok_or(LeaderLeaseError::NotFound)?;
         }
@@ -83,12 +82,12 @@ impl LeaseNode for ServerReplica {
     }
 }
 
-impl From<RenewError> for LeaderLeaseError {
-    fn from(error: RenewError) -> Self {
+impl From<LeaderError> for LeaderLeaseError {
+    fn from(error: LeaderError) -> Self {
         match error {
-            RenewError::NotFound => Self::NotFound,
-            RenewError::NotPrimary => Self::NotPrimary,
-            RenewError::Behind | RenewError::Other(_) => Self::Behind,
+            LeaderError::NotFound => Self::NotFound,
+            LeaderError::NotPrimary => Self::NotPrimary,
+            LeaderError::Behind | LeaderError::Other(_) => Self::Behind,
         }
     }
 }

@@ -4,6 +4,7 @@
 //! etcd `server/etcdserver/api/membership/metrics.go`, `server/etcdserver/apply/metrics.go`.
 
 use std::fmt;
+use std::sync::Arc;
 
 use etcd_api::{Error, MembersError, Replica as _};
 use etcd_metrics::Histogram;
@@ -15,6 +16,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
+use crate::log::ReplicatedLog;
 use crate::replica::ServerReplica;
 
 /// A feature gate: name, stage, and whether it is enabled.
@@ -37,7 +39,7 @@ impl Promotions {
         }
     }
 
-    fn register(&self, registry: &mut Registry) {
+    pub(crate) fn register(&self, registry: &mut Registry) {
         registry.register(
             "etcd_server_learner_promote_successes",
             "The number of promoted learners while this member is the leader",
@@ -51,28 +53,24 @@ impl Promotions {
     }
 }
 
-/// Registers the metrics of the cluster.
-pub(crate) fn register_cluster(registry: &mut Registry, replica: ServerReplica, gates: Vec<Gate>) {
-    replica.0.promotions.register(registry);
-    registry.register_collector(Box::new(Cluster { replica, gates }));
+/// Reads the metrics at each scrape.
+pub(crate) struct ClusterMetrics {
+    pub(crate) log: Arc<ReplicatedLog>,
+    pub(crate) replica: ServerReplica,
+    pub(crate) gates: Vec<Gate>,
 }
 
-struct Cluster {
-    replica: ServerReplica,
-    gates: Vec<Gate>,
-}
-
-impl fmt::Debug for Cluster {
+impl fmt::Debug for ClusterMetrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Cluster")
+        f.write_str("ClusterMetrics")
     }
 }
 
-impl Collector for Cluster {
+impl Collector for ClusterMetrics {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        let local = self.replica.member_view().member_id.to_string();
-        let members = self.replica.members().into_iter().map(|member| (member.id, 1));
-        let removed = self.replica.removed_members().into_iter().map(|id| (id, 0));
+        let (local, cluster) = (self.log.member_id.to_string(), self.log.cluster.get());
+        let members = cluster.members().map(|member| (member.id, 1));
+        let removed = cluster.removed().map(|id| (id, 0));
         let known = members.chain(removed);
         let known =
             known.map(|(id, is_known)| (("Local", local.clone()), ("Remote", id.to_string()), is_known));

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use etcd_api::{Caller, Error};
+use etcd_api::Error;
 use etcd_apply::Request;
 use etcd_failpoints::{Failpoint, reach_async};
-use etcd_membership::MemberId;
 use etcd_proto::membershippb::{Attributes, ClusterMemberAttrSetRequest};
 use tracing::{info, warn};
 
-use crate::replica::ServerReplica;
+use crate::log::ReplicatedLog;
 
 /// The pause before a failed attempt is repeated.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -18,17 +17,13 @@ const PAUSE: Duration = Duration::from_millis(100);
 ///
 /// # Errors
 /// [`Error::Stopped`] if the member stops.
-pub(crate) async fn publish(
-    replica: &ServerReplica,
-    id: MemberId,
-    name: &str,
-    client_urls: &[String],
-) -> Result<(), Error> {
+pub(crate) async fn publish(log: &ReplicatedLog, name: &str, client_urls: &[String]) -> Result<(), Error> {
+    let id = log.member_id;
     let attributes = Attributes { name: name.to_owned(), client_urls: client_urls.to_vec() };
     let request = ClusterMemberAttrSetRequest { member_id: id.get(), member_attributes: Some(attributes) };
     reach_async(Failpoint::BeforePublishing).await;
     loop {
-        match replica.propose(&Caller::Anonymous, Request::ClusterMemberAttrSet(request.clone())).await {
+        match log.propose(None, Request::ClusterMemberAttrSet(request.clone())).await {
             Ok(_) => {
                 info!(member_id = %id, name, client_urls = client_urls.join(","), "published local member to cluster through raft");
                 return Ok(());

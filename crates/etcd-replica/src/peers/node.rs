@@ -17,8 +17,7 @@ use tokio::sync::watch;
 use tracing::warn;
 
 use crate::membership::foreign_peers::ForeignPeers;
-use crate::replica::storage_version;
-use crate::versions::MemberVersion;
+use crate::versions::{MemberVersion, storage_version};
 
 /// A message of a peer that says that this member does not belong to its cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]

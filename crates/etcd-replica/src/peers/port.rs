@@ -1,24 +1,32 @@
 //! The routes of the peer port that do not belong to the transport.
 
+use std::sync::Arc;
+
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use etcd_api::{Access, Accounts as _, Credentials, Error, KeyspaceHash, MembersError, Replica as _};
-use etcd_membership::{ChangeError, Member, MemberId};
+use etcd_membership::{ChangeError, MemberId};
 use etcd_transport::{HASH_KV_PATH, HashKvHeader, HashKvReply, PROMOTE_PATH, PeerHashKvRequest};
 use http::{Extensions, HeaderMap, StatusCode};
 use tracing::warn;
 
+use crate::membership::MembershipManager;
 use crate::replica::ServerReplica;
+use crate::versions::VersionManager;
 
-/// Returns the routes for `replica`.
-pub(crate) fn router(replica: ServerReplica) -> Router {
+/// Returns the routes.
+pub(crate) fn router(
+    replica: ServerReplica,
+    membership: Arc<MembershipManager>,
+    versions: Arc<VersionManager>,
+) -> Router {
     Router::new()
-        .route("/downgrade/enabled", get(downgrade_enabled))
+        .route("/downgrade/enabled", get(downgrade_enabled).with_state(versions))
         .route(HASH_KV_PATH, get(hash_kv))
-        .route(&format!("{PROMOTE_PATH}{{id}}"), post(promote))
+        .route(&format!("{PROMOTE_PATH}{{id}}"), post(promote).with_state((replica.clone(), membership)))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .with_state(replica)
 }
@@ -31,10 +39,10 @@ const MAX_BODY_BYTES: usize = 4 << 10;
 /// # Source
 /// etcd `server/etcdserver/corrupt.go`, hashKVHandler.
 async fn hash_kv(State(replica): State<ServerReplica>, body: Bytes) -> Response {
-    let Ok(question) = serde_json::from_slice::<PeerHashKvRequest>(&body) else {
+    let Ok(request) = serde_json::from_slice::<PeerHashKvRequest>(&body) else {
         return (StatusCode::BAD_REQUEST, "error unmarshalling request\n").into_response();
     };
-    match replica.hash_kv(question.revision).await {
+    match replica.hash_kv(request.revision).await {
         Ok(found) => {
             let member_view = replica.member_view();
             let header = HashKvHeader {
@@ -57,14 +65,19 @@ async fn hash_kv(State(replica): State<ServerReplica>, body: Bytes) -> Response 
 /// # Source
 /// etcd `server/etcdserver/api/etcdhttp/peer.go`, peerMemberPromoteHandler.
 async fn promote(
-    State(replica): State<ServerReplica>,
+    State((replica, membership)): State<(ServerReplica, Arc<MembershipManager>)>,
     Path(id): Path<String>,
     headers: HeaderMap,
 ) -> Response {
     let Ok(number) = id.parse::<u64>() else {
         return (StatusCode::NOT_FOUND, format!("member {id} not found in cluster\n")).into_response();
     };
-    match promote_as_client(&replica, MemberId::new(number), &headers).await {
+    let caller = Credentials::of(&headers, &Extensions::new()).into();
+    let promoted = match replica.authorize(&caller, Access::Admin).await {
+        Ok(()) => membership.promote(MemberId::new(number)).await,
+        Err(error) => Err(error.into()),
+    };
+    match promoted {
         Ok(members) => Json(members).into_response(),
         Err(error) => {
             warn!(member_id = %MemberId::new(number), %error, "failed to promote a member");
@@ -85,22 +98,12 @@ async fn promote(
     }
 }
 
-async fn promote_as_client(
-    replica: &ServerReplica,
-    id: MemberId,
-    headers: &HeaderMap,
-) -> Result<Vec<Member>, MembersError> {
-    let caller = Credentials::of(headers, &Extensions::new()).into();
-    replica.authorize(&caller, Access::Admin).await?;
-    replica.promote(id).await
-}
-
 /// Returns whether a downgrade is in progress. Members of etcd 3.5 and later request this before they join.
 ///
 /// # Source
 /// etcd `server/etcdserver/server.go` downgradeEnabledHandler.
-async fn downgrade_enabled(State(replica): State<ServerReplica>) -> Response {
-    match replica.is_downgrading().await {
+async fn downgrade_enabled(State(versions): State<Arc<VersionManager>>) -> Response {
+    match versions.is_downgrading().await {
         Ok(enabled) => (StatusCode::OK, enabled.to_string()).into_response(),
         Err(error) => {
             let reason = format!("failed linearized read: {error}\n");

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use etcd_api::{Error, RangeCursor, RangePosition, RangeTail};
 use etcd_mvcc::{Progress, RangeReader};
 
-use crate::replica::errors::range_error;
+use crate::errors::range_error;
 
 /// An open range.
 pub(crate) struct Cursor(pub(crate) RangeReader);

@@ -16,10 +16,11 @@ use etcd_storage::{Bucket, DefragmentError, Defragmented, Size, Storage};
 use etcd_telemetry::with_causes;
 use tracing::{info, warn};
 
+use crate::errors::unexpected;
 use crate::quota::limit::Quota;
+use crate::replica::ServerReplica;
 use crate::replica::backup::Backup;
-use crate::replica::errors::unexpected;
-use crate::replica::{ServerReplica, storage_version};
+use crate::versions::storage_version;
 
 /// The interval at which a defragmentation checks whether the previous one has ended.
 const DEFRAGMENT_POLL: Duration = Duration::from_millis(50);
@@ -37,12 +38,12 @@ impl ServerReplica {
     }
 
     pub(crate) fn quota(&self) -> Quota {
-        self.0.options.quota
+        self.0.quota
     }
 
     /// Returns whether the `NOSPACE` alarm of this member is raised.
     pub(crate) fn is_out_of_space(&self) -> bool {
-        self.0.alarms.is_raised(self.0.member_id.get(), AlarmType::Nospace)
+        self.0.alarms.is_raised(self.0.log.member_id.get(), AlarmType::Nospace)
     }
 
     /// Returns the number of applied requests that needed space, from all members.
@@ -74,7 +75,7 @@ impl ServerReplica {
 
     /// Raises or clears the `NOSPACE` alarm of this member.
     pub(crate) async fn propose_space_alarm(&self, action: AlarmAction) -> Result<(), Error> {
-        let (member_id, alarm) = (self.0.member_id.get(), AlarmType::Nospace as i32);
+        let (member_id, alarm) = (self.0.log.member_id.get(), AlarmType::Nospace as i32);
         let _alarms = self.alarm(AlarmRequest { action: action as i32, member_id, alarm }).await?;
         if action == AlarmAction::Activate {
             // Set after the alarm is raised, so that the task that reads this also finds the alarm.
@@ -98,11 +99,11 @@ impl ServerReplica {
 #[async_trait]
 impl Maintenance for ServerReplica {
     async fn log_synced(&self) {
-        self.0.raft.log_synced().await;
+        self.0.log.raft.log_synced().await;
     }
 
     async fn alarm(&self, request: AlarmRequest) -> Result<Vec<AlarmMember>, Error> {
-        match self.propose_by(None, Request::Alarm(request)).await? {
+        match self.0.log.propose(None, Request::Alarm(request)).await? {
             Response::Alarms(alarms) => Ok(alarms),
             other => Err(unexpected(&other)),
         }
@@ -136,7 +137,7 @@ impl Maintenance for ServerReplica {
 
     async fn snapshot(&self) -> Result<Box<dyn SnapshotSource>, Error> {
         let storage = self.0.storage.clone();
-        let version = storage_version(self.0.cluster.get().version());
+        let version = storage_version(self.0.log.cluster.get().version());
         let pin = move || -> Result<Box<dyn SnapshotSource>, Error> {
             let snapshot = storage.snapshot().map_err(internal)?;
             Ok(Box::new(Backup::plan(snapshot, version).map_err(internal)?))
@@ -145,7 +146,7 @@ impl Maintenance for ServerReplica {
     }
 
     async fn move_leader(&self, target: MemberId) -> Result<(), Error> {
-        let inner = &self.0;
+        let inner = &self.0.log;
         if inner.cluster.get().member(target).is_none_or(|member| member.is_learner) {
             return Err(Error::BadLeaderTransferee);
         }
@@ -157,7 +158,7 @@ impl Maintenance for ServerReplica {
             _ => Error::Stopped,
         })?;
         let taken = leadership.wait_for(|leadership| leadership.leader == target.get());
-        match tokio::time::timeout(inner.options.request_timeout, taken).await {
+        match tokio::time::timeout(inner.request_timeout, taken).await {
             Ok(Ok(_)) => {
                 info!(from = %inner.member_id, to = %target, "leadership transfer finished");
                 Ok(())
@@ -170,7 +171,7 @@ impl Maintenance for ServerReplica {
     }
 
     async fn downgrade(&self, action: DowngradeAction, version: String) -> Result<String, Error> {
-        self.decide_downgrade(action, &version).await
+        self.0.versions.decide_downgrade(action, &version).await
     }
 }
 

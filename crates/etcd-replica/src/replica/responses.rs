@@ -16,14 +16,10 @@ use etcd_proto::etcdserverpb::TxnRequest;
 use etcd_proto::etcdserverpb::request_op::Request as Operation;
 use tokio::runtime::Handle;
 
+use crate::errors::range_error;
 use crate::replica::ServerReplica;
-use crate::replica::errors::range_error;
 use crate::replica::ranges::most_rows;
-
-/// The maximum size of a response that is completely in memory: transactions, deletes with `prev_kv`, and ranges that
-/// are sorted by value. It is 16 times the default limit of a gRPC client, and enough for 40 values of the maximum
-/// size.
-const RESPONSE_BYTES: usize = 64 << 20;
+use crate::response_limits::{RESPONSE_BYTES, wait_for_capacity};
 
 /// The maximum number of keys that the compares of a transaction can read. All members read them, and all other
 /// writes wait meanwhile.
@@ -67,7 +63,7 @@ impl ServerReplica {
         let bytes = if is_busy { FEW_BYTES } else { SMALL_BYTES };
         match read(self, &mut Budget::new(SMALL_KEYS, bytes, &|| true)) {
             Ok(response) => {
-                self.check_auth_revision(who.as_ref())?;
+                self.0.auth.check_auth_revision(who.as_ref())?;
                 Ok(Reply::Ready(response))
             }
             Err(RangeError::OverBudget) => {
@@ -75,7 +71,7 @@ impl ServerReplica {
                 Ok(Reply::Deferred(Deferred::new(move |is_wanted| {
                     let _counted = counted;
                     let response = replica.read_deferred(is_wanted, |budget| read(&replica, budget))?;
-                    replica.check_auth_revision(who.as_ref())?;
+                    replica.0.auth.check_auth_revision(who.as_ref())?;
                     Ok(response)
                 })))
             }
@@ -86,12 +82,12 @@ impl ServerReplica {
     /// Reads the rows that the response to a write contains.
     pub(crate) async fn read_after_write<T: Default + Send + 'static>(
         &self,
-        mut unread: LazyResponse<T>,
+        mut lazy: LazyResponse<T>,
     ) -> Result<Reply<T>, Error> {
-        if unread.has_reads() {
+        if lazy.has_reads() {
             wait_for_capacity().await.map_err(Error::after_a_change)?;
         }
-        match self.read(None, move |_, budget| unread.read(budget)) {
+        match self.read(None, move |_, budget| lazy.read(budget)) {
             Ok(Reply::Deferred(deferred)) => Ok(Reply::Deferred(deferred.after_a_change())),
             Ok(ready) => Ok(ready),
             Err(error) => Err(error.after_a_change()),
@@ -103,7 +99,7 @@ impl ServerReplica {
     /// # Errors
     /// If the caller has no permission for the transaction.
     pub(crate) async fn rows(&self, caller: &Caller, request: &TxnRequest) -> Result<Rows, Error> {
-        let most = most_rows(request).and_then(|rows| rows.checked_mul(self.0.options.max_request_bytes));
+        let most = most_rows(request).and_then(|rows| rows.checked_mul(self.0.log.max_request_bytes));
         // Boxed, because most transactions only name a few keys.
         match most {
             Some(most) if most <= RESPONSE_BYTES => Ok(Rows::Few),
@@ -111,11 +107,15 @@ impl ServerReplica {
         }
     }
 
+    async fn authorize_txn(&self, caller: &Caller, request: &TxnRequest) -> Result<(), Error> {
+        let lease_keys = |id, from: &[u8]| self.0.leases.lessor.next_key(id, from);
+        let auth = &self.0.auth;
+        auth.check(caller, |_, who| auth.state.authorize_txn(who, request, &lease_keys)).await.map(drop)
+    }
+
     async fn try_small(&self, caller: &Caller, request: &TxnRequest) -> Result<Rows, Error> {
         // The permission is checked first. Otherwise the result would reveal the amount of data.
-        let state = &self.authenticator().state;
-        let lease_keys = |id, from: &[u8]| self.leases().lessor().next_key(id, from);
-        self.check(caller, |_, who| state.authorize_txn(who, request, &lease_keys)).await?;
+        self.authorize_txn(caller, request).await?;
         // Other errors are reported when the transaction is applied.
         let mut compares = small();
         let tried = self.0.store.check_txn_budget(request, &mut compares, &mut small());
@@ -129,9 +129,7 @@ impl ServerReplica {
     /// Returns an error if a range of the transaction fails. Otherwise, members of etcd 3.5 and 3.6 would apply the
     /// transaction, although the client gets an error.
     pub(crate) async fn check_ranges(&self, caller: &Caller, request: &TxnRequest) -> Result<(), Error> {
-        let state = &self.authenticator().state;
-        let lease_keys = |id, from: &[u8]| self.leases().lessor().next_key(id, from);
-        self.check(caller, |_, who| state.authorize_txn(who, request, &lease_keys)).await?;
+        self.authorize_txn(caller, request).await?;
         let operations = request.success.iter().chain(&request.failure).filter_map(|op| op.request.as_ref());
         let names_revision =
             |operation: &Operation| matches!(operation, Operation::RequestRange(range) if range.revision > 0);
@@ -139,7 +137,7 @@ impl ServerReplica {
             return Ok(());
         }
         // This member may be behind the leader.
-        self.barrier(false).await?;
+        self.0.log.barrier(false).await?;
         match self.0.store.check_ranges(request, &mut small()) {
             // There are too many keys to compare here, so the state machine decides.
             Err(RangeError::OverBudget) => Ok(()),
@@ -148,19 +146,19 @@ impl ServerReplica {
     }
 
     /// Proposes a write after the size of its response was checked. `reads` is a transaction that reads the same
-    /// rows, which are `rows`. `unread` extracts the response from the outcome.
+    /// rows, which are `rows`. `lazy` extracts the response from the outcome.
     pub(crate) fn write_later<T: Default + Send + 'static>(
         &self,
         caller: &Caller,
         rows: Rows,
         reads: TxnRequest,
         request: Request,
-        unread: fn(Response) -> Result<LazyResponse<T>, Error>,
+        lazy: fn(Response) -> Result<LazyResponse<T>, Error>,
     ) -> Reply<T> {
         let (replica, caller, runtime) = (self.clone(), caller.clone(), Handle::current());
         let write = move |is_wanted: &CancelCheck<'_>, turn: Option<ExclusivePermit>| {
             // This member may be behind the leader. The keys may already be deleted.
-            runtime.block_on(replica.barrier(false))?;
+            runtime.block_on(replica.0.log.barrier(false))?;
             let begun = Instant::now();
             let compared = replica.check_size(&reads, is_wanted)?;
             let compares_take = begun.elapsed();
@@ -168,7 +166,7 @@ impl ServerReplica {
             if let Some(turn) = turn.filter(|_| compared > QUICKLY_COMPARED_KEYS) {
                 turn.end_after(compares_take * PAUSE);
             }
-            let mut reply = unread(response?)?;
+            let mut reply = lazy(response?)?;
             let read = replica.read_deferred(is_wanted, |budget| reply.read(budget));
             read.map_err(Error::after_a_change)
         };
@@ -199,7 +197,7 @@ impl ServerReplica {
         is_wanted: &CancelCheck<'_>,
         read: impl FnOnce(&mut Budget<'_>) -> Result<T, RangeError>,
     ) -> Result<T, Error> {
-        let (begun, limit) = (Instant::now(), self.request_timeout());
+        let (begun, limit) = (Instant::now(), self.0.log.request_timeout);
         let is_in_time = || begun.elapsed() < limit;
         let is_needed = || is_wanted() && is_in_time();
         let read = run_cpu_bound(|| read(&mut Budget::new(usize::MAX, RESPONSE_BYTES, &is_needed)));
@@ -210,17 +208,6 @@ impl ServerReplica {
     }
 }
 
-/// Waits until the client has read most of its previous responses. This limits the memory per connection.
-///
-/// # Errors
-/// `TooManyRequests` if the client does not read them.
-pub(crate) async fn wait_for_capacity() -> Result<(), Error> {
-    etcd_http::wait_for_capacity().await.map_err(|_slow_client| Error::TooManyRequests)
-}
-
 fn small() -> Budget<'static> {
     Budget::new(SMALL_KEYS, SMALL_BYTES, &|| true)
 }
-
-/// The error for a response that is too large.
-pub(crate) const OVER_LIMIT: Error = Error::ResponseOverLimit { limit: RESPONSE_BYTES };

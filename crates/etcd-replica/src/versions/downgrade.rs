@@ -3,17 +3,20 @@
 //! # Source
 //! etcd `server/etcdserver/v3_server.go` downgradeValidate and following, `server/etcdserver/version/manager.go`.
 
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
 use etcd_api::Error;
 use etcd_apply::{Downgrade, Request};
 use etcd_membership::ClusterVersion;
 use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
 use etcd_proto::membershippb::{ClusterVersionSetRequest, DowngradeInfoSetRequest};
-use tracing::warn;
+use tracing::{info, warn};
 
-use crate::replica::ServerReplica;
-use crate::versions;
+use super::VersionManager;
 
-impl ServerReplica {
+impl VersionManager {
     /// Checks, starts or cancels a downgrade. Returns the cluster version.
     ///
     /// If there is no downgrade, canceling succeeds, as in etcd 3.6 and later. Canceling also raises the cluster
@@ -33,20 +36,20 @@ impl ServerReplica {
         } else {
             let target: ClusterVersion = version.parse().map_err(|_| Error::WrongDowngradeVersionFormat)?;
             // The decision must be based on the latest state of the cluster. This member may be behind.
-            self.barrier(false).await?;
-            check(self.0.cluster.get().version(), &self.0.downgrade.get(), target)?;
+            self.log.barrier(false).await?;
+            check(self.log.cluster.get().version(), &self.downgrade.get(), target)?;
             if action == DowngradeAction::Enable {
                 self.set_downgrade(Some(target)).await?;
             }
         }
-        let now = self.0.cluster.get().version().ok_or(Error::ClusterVersionUnavailable)?;
+        let now = self.log.cluster.get().version().ok_or(Error::ClusterVersionUnavailable)?;
         Ok(now.short())
     }
 
     /// Cancels the current downgrade.
-    pub(crate) async fn cancel_downgrade(&self) -> Result<(), Error> {
-        self.barrier(false).await?;
-        if !self.0.downgrade.get().enabled {
+    async fn cancel_downgrade(&self) -> Result<(), Error> {
+        self.log.barrier(false).await?;
+        if !self.downgrade.get().enabled {
             return Err(Error::NoInflightDowngrade);
         }
         self.set_downgrade(None).await
@@ -55,8 +58,8 @@ impl ServerReplica {
     /// Raises the cluster version to the highest one that all members support. If a member does not answer, the
     /// version does not change.
     async fn raise_cluster_version(&self) -> Result<(), Error> {
-        let cluster = self.0.cluster.get();
-        let Some(members) = versions::of_all(&cluster, &self.0.peer_client, self.0.member_id).await else {
+        let cluster = self.log.cluster.get();
+        let Some(members) = self.of_all(&cluster).await else {
             warn!("the cluster version cannot rise: a member does not answer");
             return Ok(());
         };
@@ -66,26 +69,46 @@ impl ServerReplica {
             return Ok(());
         }
         let request = ClusterVersionSetRequest { ver: highest.to_string() };
-        self.propose_by(None, Request::ClusterVersionSet(request)).await?;
+        self.log.propose(None, Request::ClusterVersionSet(request)).await?;
         warn!(from = %now, to = %highest, "raised the cluster version; older versions of etcd cannot join any more");
         Ok(())
     }
 
-    /// Returns the target version of the current downgrade.
-    pub(crate) fn downgrade_target(&self) -> Option<ClusterVersion> {
-        self.0.downgrade.get().target()
+    /// Ends a downgrade when all members have the target version. The leader checks this every `interval`. Runs until
+    /// dropped.
+    ///
+    /// # Source
+    /// etcd `server/etcdserver/version/monitor.go`, `CancelDowngradeIfNeeded`.
+    pub(crate) async fn end_downgrades(self: Arc<Self>, interval: Duration) -> Infallible {
+        loop {
+            tokio::time::sleep(interval).await;
+            let Some(target) = self.downgrade.get().target().filter(|_| self.log.is_leader()) else {
+                continue;
+            };
+            let cluster = self.log.cluster.get();
+            let found = self.of_all(&cluster).await;
+            let is_complete =
+                found.is_some_and(|found| found.iter().all(|member| member.reported.cluster() == target));
+            if cluster.version() != Some(target) || !is_complete {
+                continue;
+            }
+            match self.cancel_downgrade().await {
+                Ok(()) => info!(version = %target, "the cluster has been downgraded"),
+                Err(error) => warn!(%error, "failed to cancel downgrade"),
+            }
+        }
     }
 
     /// Returns whether a downgrade is in progress, after a read barrier.
     pub(crate) async fn is_downgrading(&self) -> Result<bool, Error> {
-        self.barrier(false).await?;
-        Ok(self.0.downgrade.get().enabled)
+        self.log.barrier(false).await?;
+        Ok(self.downgrade.get().enabled)
     }
 
     async fn set_downgrade(&self, target: Option<ClusterVersion>) -> Result<(), Error> {
         let ver = target.map(|target| target.to_string()).unwrap_or_default();
         let request = DowngradeInfoSetRequest { enabled: target.is_some(), ver };
-        self.propose_by(None, Request::DowngradeInfoSet(request)).await.map(drop)
+        self.log.propose(None, Request::DowngradeInfoSet(request)).await.map(drop)
     }
 }
 

@@ -8,25 +8,24 @@ use std::time::Duration;
 use etcd_api::Error;
 use etcd_membership::MemberId;
 
-use crate::replica::ServerReplica;
+use super::ReplicatedLog;
 
-impl ServerReplica {
+impl ReplicatedLog {
     /// Returns the most likely reason why a proposal has no outcome after `waited`.
     ///
     /// In etcd, only the new leader reports that the previous leader has failed. In this server, all members report
     /// it as soon as they know the new leader.
     pub(crate) fn timed_out(&self, waited: Duration) -> Error {
-        let raft = &self.0.raft;
-        if is_lost_with_leader(waited, raft.since_leader(), self.0.options.election_timeout) {
+        let raft = &self.raft;
+        if is_lost_with_leader(waited, raft.since_leader(), self.election_timeout) {
             return Error::TimeoutLeaderFailed;
         }
-        let own = self.0.member_id;
-        let peers = self.0.transport.peer_status();
+        let own = self.member_id;
         let is_connected = |id: MemberId| {
-            let since = peers.iter().find(|peer| peer.id == id).and_then(|peer| peer.active_since);
+            let since = self.connected_since(id);
             id == own || since.and_then(|since| since.elapsed().ok()).is_some_and(|time| time > waited)
         };
-        let members: Vec<MemberId> = self.0.cluster.members().iter().map(|member| member.id).collect();
+        let members: Vec<MemberId> = self.cluster.members().iter().map(|member| member.id).collect();
         if can_reach_leader(MemberId::new(raft.status().leader), own, &members, is_connected) {
             Error::Timeout
         } else {

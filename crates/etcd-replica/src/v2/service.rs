@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
-use etcd_api::Replica as _;
+use etcd_api::{Accounts as _, Replica as _};
 use etcd_apply::{ApplyError, Request, Response, V2Keys};
 use etcd_consensus::{Raft, Role};
 use etcd_membership::MemberId;
@@ -17,11 +17,13 @@ use parking_lot::Mutex;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::errors::{apply_error, unexpected};
+use crate::log::ReplicatedLog;
 use crate::replica::ServerReplica;
-use crate::replica::errors::{apply_error, unexpected};
 
 /// The keys, statistics and membership of this member, for the v2 API.
 pub(crate) struct ServerV2 {
+    log: Arc<ReplicatedLog>,
     replica: ServerReplica,
     keys: V2Keys,
     started: SystemTime,
@@ -30,13 +32,13 @@ pub(crate) struct ServerV2 {
 }
 
 impl ServerV2 {
-    pub(crate) fn new(replica: ServerReplica, keys: V2Keys) -> Self {
+    pub(crate) fn new(log: Arc<ReplicatedLog>, replica: ServerReplica, keys: V2Keys) -> Self {
         let started = SystemTime::now();
-        Self { replica, keys, started, leader: Mutex::new((0, started)) }
+        Self { log, replica, keys, started, leader: Mutex::new((0, started)) }
     }
 
     fn raft(&self) -> &Raft {
-        &self.replica.0.raft
+        &self.log.raft
     }
 
     /// Returns the leader, and the time when this member learned of it.
@@ -56,7 +58,7 @@ impl ServerV2 {
 #[async_trait]
 impl V2 for ServerV2 {
     fn rejection(&self) -> Option<&'static str> {
-        self.replica.authenticator().state.is_enabled().then_some(
+        self.replica.auth_enabled().then_some(
             "the v2 API knows no users and is not served while authentication is enabled; use the v3 API",
         )
     }
@@ -83,7 +85,7 @@ impl V2 for ServerV2 {
         if !replica.has_space_for(&request) {
             return Err(WriteError::Server(replica.refuse_for_space().await));
         }
-        match replica.submit(None, request).await? {
+        match self.log.submit(None, request).await? {
             Ok(Response::V2(event)) => Ok(event),
             Ok(other) => Err(WriteError::Server(unexpected(&other))),
             Err(ApplyError::V2(error)) => Err(WriteError::Store(error)),
@@ -99,7 +101,7 @@ impl V2 for ServerV2 {
         let status = self.raft().status();
         let (leader, since) = self.leader();
         let own = self.replica.members().into_iter().find(|member| member.id.get() == status.id);
-        let (sent, received) = self.replica.0.transport.appends();
+        let (sent, received) = self.log.transport.appends();
         let state = if status.role == Role::Leader { "StateLeader" } else { "StateFollower" };
         SelfStats {
             name: own.map(|member| member.name).unwrap_or_default(),
@@ -128,8 +130,7 @@ impl V2 for ServerV2 {
         let progress = self.raft().progress().await?;
         let progress: BTreeMap<u64, _> = progress.into_iter().map(|member| (member.id, member)).collect();
         let followers: BTreeMap<String, Follower> = self
-            .replica
-            .0
+            .log
             .transport
             .sending()
             .into_iter()

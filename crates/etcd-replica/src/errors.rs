@@ -2,11 +2,11 @@
 
 use etcd_api::Error;
 use etcd_apply::{ApplyError, Response};
+use etcd_auth::AuthError;
 use etcd_consensus::SubmitError;
 use etcd_mvcc::{CompactError, RangeError, WriteError};
 
-use crate::auth::auth_error;
-use crate::replica::responses::OVER_LIMIT;
+use crate::response_limits::RESPONSE_BYTES;
 
 pub(crate) fn unexpected(response: &Response) -> Error {
     Error::Unknown(format!("etcdserver: unexpected outcome {response:?}").into())
@@ -48,8 +48,32 @@ pub(crate) fn range_error(error: RangeError) -> Error {
         RangeError::FutureRevision => Error::FutureRevision,
         // A snapshot of the leader is being installed. The client can repeat the request.
         RangeError::Missing { .. } => Error::Timeout,
-        RangeError::OverBudget => OVER_LIMIT,
+        RangeError::OverBudget => Error::ResponseOverLimit { limit: RESPONSE_BYTES },
         RangeError::Abandoned => Error::Canceled,
         other => Error::Unknown(format!("etcdserver: {other}").into()),
+    }
+}
+
+pub(crate) fn auth_error(error: AuthError) -> Error {
+    match error {
+        AuthError::RootUserNotExist => Error::RootUserNotExist,
+        AuthError::RootRoleNotExist => Error::RootRoleNotExist,
+        AuthError::UserExists => Error::UserAlreadyExists,
+        AuthError::UserEmpty => Error::UserEmpty,
+        AuthError::UserNotFound => Error::UserNotFound,
+        AuthError::RoleExists => Error::RoleAlreadyExists,
+        AuthError::RoleNotFound => Error::RoleNotFound,
+        AuthError::RoleEmpty => Error::RoleEmpty,
+        AuthError::PermissionNotGiven => Error::PermissionNotGiven,
+        AuthError::AuthFailed => Error::AuthFailed,
+        AuthError::PermissionDenied => Error::PermissionDenied,
+        AuthError::RoleNotGranted => Error::RoleNotGranted,
+        AuthError::PermissionNotGranted => Error::PermissionNotGranted,
+        AuthError::NotEnabled => Error::AuthNotEnabled,
+        AuthError::OldRevision => Error::AuthOldRevision,
+        AuthError::InvalidToken => Error::InvalidAuthToken,
+        AuthError::InvalidManagement => Error::InvalidAuthManagement,
+        // This error is not in etcd's error table.
+        other => Error::Unknown(format!("auth: {other}").into()),
     }
 }
