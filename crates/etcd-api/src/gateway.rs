@@ -20,21 +20,21 @@ mod value;
 mod websocket;
 
 use std::collections::HashMap;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 use bytes::{BufMut as _, Bytes};
-use etcd_http::{Client, run_cpu_bound};
+use etcd_http::{Client, Remote, run_cpu_bound};
 use etcd_proto::schema::{METHODS, Method};
 use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
-use http::{HeaderMap, Request, Response, StatusCode, Version};
+use http::{Extensions, HeaderMap, Request, Response, StatusCode, Version};
 use tonic::Status;
 
-use crate::api::{LimitedStreamReader, RequestReservation, SMALL, size_of_waiting};
 use crate::body::RequestBody;
-use crate::grpc::{Body, Rpc, deadline};
-use crate::http::text;
-use crate::serve::Remote;
-use crate::{Access, Api};
+use crate::grpc::{Body, Call, Shared, deadline};
+use crate::http::{AccessRules, text};
+use crate::limits::{RequestReservation, Reserve as _, SMALL, size_of_waiting};
+use crate::rpc::Rpc;
+use crate::{Access, CommonName};
 use body::Values;
 use failure::failure;
 use transcoder::ResponseTranscoder;
@@ -54,21 +54,47 @@ const COMMON_NAME_IGNORED: &str =
 /// The size of the gRPC frame before a message.
 const PREFIX: usize = 5;
 
+/// The server that executes the calls of the gateway.
+pub(crate) trait Backend: Send + Sync + 'static {
+    fn shared(&self) -> &Arc<Shared>;
+
+    fn access(&self) -> &AccessRules;
+
+    /// Executes a gRPC call whose request has already passed the checks of the listener.
+    fn call(
+        &self,
+        request: Request<RequestBody>,
+        remote: Remote,
+    ) -> impl Future<Output = Response<Body>> + Send;
+}
+
 /// Returns whether a path belongs to the gateway. `/v3beta/` is an older name of `/v3/`.
 pub(crate) fn is_gateway_path(path: &str) -> bool {
     path.starts_with("/v3/") || path.starts_with("/v3beta/")
 }
 
 /// Answers a request with such a path, also as a WebSocket if the call answers with a stream.
-pub(crate) async fn handle(api: Api, request: Request<RequestBody>, client: &Client) -> Response<Body> {
+pub(crate) async fn handle(
+    api: impl Backend,
+    request: Request<RequestBody>,
+    client: &Client,
+) -> Response<Body> {
     let is_stream = |path: &str| call_of(path).is_some_and(|(_, method)| method.streams_responses);
     if websocket::is_wanted(request.headers())
         && is_stream(request.uri().path())
-        && !api.ignores_common_name(request.extensions())
+        && !ignores_common_name(api.shared(), request.extensions())
     {
         return websocket::handle(api, request.into_parts().0, client).await;
     }
     handle_call(api, request, client.remote).await
+}
+
+/// Returns whether the client has a certificate whose common name would be its user in a gRPC call. The gateway
+/// ignores the common name.
+fn ignores_common_name(shared: &Shared, extensions: &Extensions) -> bool {
+    extensions.get::<CommonName>().is_some_and(|name| !name.0.is_empty())
+        && shared.replica.uses_common_names()
+        && shared.replica.auth_enabled()
 }
 
 /// Returns the call of a path.
@@ -77,9 +103,9 @@ fn call_of(path: &str) -> Option<(Rpc, &'static Method)> {
     CALLS.get(newer.as_deref().unwrap_or(path)).copied()
 }
 
-async fn handle_call(api: Api, request: Request<RequestBody>, remote: Remote) -> Response<Body> {
+async fn handle_call(api: impl Backend, request: Request<RequestBody>, remote: Remote) -> Response<Body> {
     let (parts, body) = request.into_parts();
-    if api.ignores_common_name(&parts.extensions) {
+    if ignores_common_name(api.shared(), &parts.extensions) {
         discard(body).await;
         return text(StatusCode::BAD_REQUEST, COMMON_NAME_IGNORED).map(Body::http);
     }
@@ -96,19 +122,18 @@ async fn handle_call(api: Api, request: Request<RequestBody>, remote: Remote) ->
         return failure(&Status::invalid_argument(format!("invalid grpc-timeout: {}", value.escape_ascii())));
     }
     let headers = call_headers(&parts.headers);
-    let limit = if rpc.access() == Access::Open { SMALL } else { api.json_limit() };
-    let call = api.begin_call(rpc, &headers, remote);
-    let mut unfinished = call.unfinished();
+    // Base64 and field names make a JSON request larger than its gRPC message.
+    let limit = if rpc.access() == Access::Open { SMALL } else { 3 * api.shared().options.receive_limit() };
+    let call = Call::new(api.shared(), rpc, &headers, &Extensions::new(), remote);
+    let mut unfinished = call.reserve_small();
     if let Err(full) = unfinished.count(size_of_waiting(&parts.headers)) {
         return failure(&full.into());
     }
-    let values = Values::new(body, limit, LimitedStreamReader::new(call));
+    let values = Values::new(body, limit, call.stream_reader());
     let gateway = Gateway { api, method, headers, remote, unfinished: Some(unfinished) };
-    let answered = match (method.streams_requests, method.streams_responses) {
-        (_, true) => gateway.stream(values).await,
-        (_, false) => gateway.unary(values).await,
-    };
-    answered.unwrap_or_else(|status| failure(&status))
+    let response =
+        if method.streams_responses { gateway.stream(values).await } else { gateway.unary(values).await };
+    response.unwrap_or_else(|status| failure(&status))
 }
 
 /// Reads a small body before a refusal. With HTTP/2, an earlier response resets the stream, and curl 7.88 then shows
@@ -121,8 +146,8 @@ async fn discard(body: RequestBody) {
 }
 
 /// A request that is being answered.
-struct Gateway {
-    api: Api,
+struct Gateway<B> {
+    api: B,
     method: &'static Method,
     headers: HeaderMap,
     remote: Remote,
@@ -133,7 +158,7 @@ struct Gateway {
 /// The maximum size of a request that is converted on the thread of the connection. Larger ones would delay other clients.
 const CONVERTED_AT_ONCE: usize = 32 << 10;
 
-impl Gateway {
+impl<B: Backend> Gateway<B> {
     async fn unary(mut self, mut values: Values) -> Result<Response<Body>, Status> {
         let first = self.first(&mut values).await?;
         let json = first.unwrap_or_else(|| Bytes::from_static(b"{}"));
@@ -152,7 +177,7 @@ impl Gateway {
 
     /// Returns the first value of the body. There is a timeout for it.
     async fn first(&mut self, values: &mut Values) -> Result<Option<Bytes>, Status> {
-        let limit = self.api.request_read_timeout();
+        let limit = self.api.shared().options.request_read_timeout;
         let unfinished = self.unfinished.take();
         let first = async {
             match &unfinished {
@@ -172,11 +197,7 @@ impl Gateway {
         *request.method_mut() = http::Method::POST;
         *request.uri_mut() = http::Uri::from_static(self.method.path);
         *request.headers_mut() = self.headers.clone();
-        let response = Box::pin(self.api.call(request, self.remote)).await;
-        if let Some(ended) = response.body().ended() {
-            etcd_http::reset_with(ended.clone());
-        }
-        response
+        self.api.call(request, self.remote).await
     }
 }
 

@@ -16,25 +16,27 @@ mod message;
 mod messages;
 mod response_sender;
 mod rest;
-mod rpc;
+mod shared;
 mod slow;
 mod started_call;
 mod stream;
+pub(crate) mod unary;
 
-pub(crate) use body::Body;
-pub(crate) use call::{Received, RequestSummary, Unary, handle, handle_range, receive, refuse};
+pub(crate) use body::{Body, route};
+pub(crate) use call::Call;
 pub(crate) use chunks::{Chunk, ChunkSource};
-pub(crate) use health::{HealthService, health};
+pub(crate) use deferred::DeferredCall;
+pub(crate) use health::health;
 pub(crate) use leader::{leader_is_lost, requires_leader};
 pub(crate) use message::{MessageReader, PREFIX, SEND_LIMIT as MESSAGE_LIMIT, decode, encode_into};
 pub(crate) use messages::Messages;
 pub(crate) use response_sender::ResponseSender;
-pub(crate) use rpc::Rpc;
-pub(crate) use slow::SlowLog;
+pub(crate) use shared::Shared;
 pub(crate) use started_call::StartedCall;
-pub(crate) use stream::{Producer, ServerStream, Sink, handle_stream};
+pub(crate) use stream::{Producer, ServerStream, Sink, handle_stream, produce};
 #[cfg(test)]
 pub(crate) use stream::{Taken, take};
+pub(crate) use unary::{Received, RequestSummary, Unary, receive, refuse};
 
 use http::{HeaderMap, Method, Request, Version, header};
 

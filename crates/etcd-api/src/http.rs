@@ -7,7 +7,6 @@ mod shared_page;
 mod vars;
 
 pub(crate) use access::AccessRules;
-pub(crate) use shared_page::SharedPage;
 
 use std::sync::Arc;
 
@@ -17,25 +16,29 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::any;
 use etcd_http::Encoding;
 use http::{HeaderMap, Method, StatusCode, header};
+use prometheus_client::registry::Registry;
 use serde::Serialize;
 
-use crate::api::Shared;
+use crate::grpc::Shared;
+use crate::metrics::Metrics;
+use shared_page::SharedPage;
 
-/// Returns all routes.
-pub(crate) fn router(shared: Arc<Shared>) -> Router {
-    probes().route("/version", any(version)).route("/debug/vars", any(vars::handle)).with_state(shared)
-}
-
-/// Returns the routes of `--listen-metrics-urls`.
-pub(crate) fn metrics_router(shared: Arc<Shared>) -> Router {
-    probes().with_state(shared)
-}
-
-fn probes() -> Router<Arc<Shared>> {
+/// Returns the routes for metrics and health.
+pub(crate) fn probes(shared: &Arc<Shared>, registry: Arc<Registry>) -> Router {
+    let page = (shared.metrics.clone(), registry, Arc::default());
     checks::routes()
         .route("/health", any(health::handle))
-        .route("/metrics", any(show_metrics))
+        .route("/metrics", any(show_metrics).with_state(page))
         .fallback(async || text(StatusCode::NOT_FOUND, "404 page not found\n"))
+        .with_state(Arc::clone(shared))
+}
+
+/// Returns the routes that `--listen-metrics-urls` does not have.
+pub(crate) fn details(shared: &Arc<Shared>) -> Router {
+    Router::new()
+        .route("/version", any(version))
+        .route("/debug/vars", any(vars::handle))
+        .with_state(Arc::clone(shared))
 }
 
 /// The response of `/version`. The order of the fields is the same as in etcd.
@@ -59,14 +62,17 @@ async fn version(State(shared): State<Arc<Shared>>, method: Method) -> Response 
     axum::Json(versions).into_response()
 }
 
-async fn show_metrics(State(shared): State<Arc<Shared>>, request: HeaderMap) -> Response {
+async fn show_metrics(
+    State((metrics, registry, page)): State<(Metrics, Arc<Registry>, Arc<SharedPage>)>,
+    request: HeaderMap,
+) -> Response {
     if etcd_http::wait_for_capacity().await.is_err() {
         return text(StatusCode::TOO_MANY_REQUESTS, "too many unread responses\n");
     }
     let encoding = Encoding::accepted(&request);
-    let building = Arc::clone(&shared);
-    let page = shared.metrics_page.get(encoding, move || building.metrics.page(&building.registry)).await;
-    shared.metrics.count_page(page.is_ok());
+    let building = metrics.clone();
+    let page = page.get(encoding, move || building.page(&registry)).await;
+    metrics.count_page(page.is_ok());
     match page {
         Ok(page) => {
             ([(header::CONTENT_TYPE, etcd_metrics::CONTENT_TYPE)], encoding.headers(), page).into_response()

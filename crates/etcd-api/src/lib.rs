@@ -25,43 +25,39 @@
 //! assert_eq!(Error::EmptyKey.to_string(), "etcdserver: key is not provided");
 //! ```
 
+// A module only imports those of earlier groups.
+mod body;
 mod error;
-mod replica;
+mod options;
+mod trace;
+
+mod limits;
 pub mod validate;
 
-mod api;
-mod auth;
-mod body;
-mod candidate;
-mod cluster;
-mod election;
-mod gateway;
-mod grpc;
-mod http;
-mod kv;
-mod lease;
-mod lock;
-mod maintenance;
-mod range;
-mod slots;
-mod snapshot;
-mod timings;
-mod watch;
+mod replica;
+
+mod rpc;
 
 pub mod metrics;
-mod serve;
-mod trace;
+
+mod grpc;
+
+mod http;
+mod services;
+
+mod gateway;
 
 #[doc(hidden)]
 pub mod fuzz;
+mod router;
 
-pub use api::{Api, Options, ServiceSet};
-pub use auth::{Access, AccountChange, Caller, CommonName, Credentials};
 pub use error::Error;
+pub use options::Options;
 pub use replica::{
-    Accounts, CancelCheck, Deferred, ExclusivePermit, KeyspaceHash, Maintenance, MemberView, MembersError,
-    Membership, RangeCursor, RangePosition, RangeTail, Replica, ReplicaStatus, Reply, SnapshotSource,
+    Access, AccountChange, Accounts, Caller, CancelCheck, CommonName, Credentials, Deferred, Delay,
+    ExclusivePermit, KeyspaceHash, Maintenance, MemberView, MembersError, Membership, RangeCursor,
+    RangePosition, RangeTail, Replica, ReplicaStatus, Reply, RequestTimings, SnapshotSource, Wait,
 };
-pub use timings::{Delay, RequestTimings, Wait};
+pub use router::{Api, ServiceSet};
+pub use services::WatchStream;
 pub use trace::{Span, Tracer};
-pub use watch::WatchStream;

@@ -15,7 +15,7 @@ use prometheus_client::registry::Registry;
 
 pub use member::register_member;
 
-use crate::grpc::Rpc;
+use crate::rpc::Rpc;
 use clients::Clients;
 use requests::Requests;
 pub(crate) use rpcs::{Count, Handled, Ongoing, Rpcs};

@@ -1,11 +1,15 @@
-//! The traits that a member implements to serve the API.
+//! The traits that a member implements to serve the API, and the types of their methods.
 
+mod access;
 mod accounts;
+mod caller;
+mod credentials;
 mod exclusive_permit;
 mod maintenance;
 mod members;
 mod range;
 mod reply;
+mod timings;
 
 use async_trait::async_trait;
 use etcd_membership::{ClusterId, Member, MemberId};
@@ -16,15 +20,19 @@ use etcd_proto::etcdserverpb::{
     LeaseTimeToLiveResponse, PutRequest, PutResponse, RangeRequest, TxnRequest, TxnResponse,
 };
 
-use crate::{Caller, Error};
+use crate::Error;
 
-pub use accounts::Accounts;
+pub use access::Access;
+pub use accounts::{AccountChange, Accounts};
+pub use caller::Caller;
+pub use credentials::{CommonName, Credentials};
 pub use exclusive_permit::ExclusivePermit;
 pub use maintenance::{Maintenance, SnapshotSource};
 pub use members::{MembersError, Membership};
 pub use range::{RangeCursor, RangePosition, RangeTail};
 pub(crate) use reply::complete;
 pub use reply::{CancelCheck, Deferred, Reply};
+pub use timings::{Delay, RequestTimings, Wait};
 
 /// A member with a replicated key-value store.
 ///

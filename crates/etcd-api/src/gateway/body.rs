@@ -5,8 +5,8 @@ use tokio::task::yield_now;
 use tonic::Status;
 
 use super::scan::Scanner;
-use crate::api::LimitedStreamReader;
 use crate::body::RequestBody;
+use crate::limits::LimitedStreamReader;
 
 /// The number of bytes that are scanned before other connections of the thread run. This takes about 0.1 ms.
 const SCANNED_AT_ONCE: usize = 16 << 10;

@@ -11,10 +11,10 @@ use tonic::{Code, Status};
 use super::body::Values;
 use super::failure::{chunk, stream_failure};
 use super::transcoder::cut_off;
-use super::{Gateway, PREFIX, encode, frame, malformed, success};
+use super::{Backend, Gateway, PREFIX, encode, frame, malformed, success};
 use crate::grpc::Body;
 
-impl Gateway {
+impl<B: Backend> Gateway<B> {
     /// Answers a streaming call. The headers are sent with the first response, so a call that fails at once has the
     /// correct HTTP status.
     pub(super) async fn stream(mut self, mut values: Values) -> Result<Response<Body>, Status> {

@@ -4,7 +4,7 @@ use etcd_proto::schema::METHODS;
 use http::{HeaderMap, HeaderValue};
 
 use super::{CALLS, call_headers, is_gateway_path};
-use crate::grpc::Rpc;
+use crate::rpc::Rpc;
 
 #[test]
 fn every_call_but_one_has_a_path() {

@@ -13,7 +13,7 @@ use axum::extract::FromRequestParts as _;
 use axum::extract::ws::{Message, WebSocket, WebSocketUpgrade};
 use axum::response::IntoResponse as _;
 use bytes::{BufMut as _, Bytes, BytesMut};
-use etcd_http::Client;
+use etcd_http::{Client, Remote};
 use futures_util::{SinkExt as _, StreamExt as _, stream};
 use http::header::{AUTHORIZATION, SEC_WEBSOCKET_PROTOCOL, UPGRADE};
 use http::request::Parts;
@@ -21,11 +21,10 @@ use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode};
 use http_body_util::BodyExt as _;
 use tokio::sync::mpsc;
 
-use crate::Api;
+use super::Backend;
 use crate::body::RequestBody;
 use crate::grpc::Body;
 use crate::http::text;
-use crate::serve::Remote;
 
 /// The maximum size of a message. Requests for watches and leases are much smaller.
 const MAX_MESSAGE: usize = 64 << 10;
@@ -42,8 +41,8 @@ pub(super) fn is_wanted(headers: &HeaderMap) -> bool {
 }
 
 /// Answers a request for a WebSocket, and serves it.
-pub(super) async fn handle(api: Api, mut parts: Parts, client: &Client) -> Response<Body> {
-    if !api.permits_socket(&parts.headers) {
+pub(super) async fn handle(api: impl Backend, mut parts: Parts, client: &Client) -> Response<Body> {
+    if !api.access().permits_socket(&parts.headers) {
         return text(StatusCode::FORBIDDEN, "this origin is not allowed by --cors\n").map(Body::http);
     }
     let upgrade = match WebSocketUpgrade::from_request_parts(&mut parts, &()).await {
@@ -73,7 +72,7 @@ fn token(headers: &HeaderMap) -> Option<HeaderValue> {
 }
 
 /// Passes messages on until the call or the client ends.
-async fn relay(socket: WebSocket, api: Api, parts: Parts, remote: Remote) {
+async fn relay(socket: WebSocket, api: impl Backend, parts: Parts, remote: Remote) {
     let (mut responses, mut requests) = socket.split();
     let (values, waiting) = mpsc::channel::<Bytes>(1);
     let body = stream::unfold(waiting, |mut waiting| async {

@@ -2,8 +2,7 @@
 
 use http::HeaderMap;
 
-use super::requires_leader;
-use crate::api::Call;
+use super::{Call, requires_leader};
 use crate::metrics::Metrics;
 use crate::{Error, MemberView};
 

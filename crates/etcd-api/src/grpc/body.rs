@@ -3,14 +3,17 @@
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
+use axum::Router;
 use bytes::Bytes;
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderMap, HeaderName, HeaderValue, Request, Response};
 use http_body::{Frame, SizeHint};
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
+use tower::ServiceExt as _;
 
 use super::{Chunk, ChunkSource};
-use crate::api::OpenStream;
+use crate::body::RequestBody;
+use crate::limits::OpenStream;
 use crate::trace::Traced;
 
 /// The body of a response: gRPC messages with trailers, an empty body, or the body of an HTTP handler.
@@ -74,6 +77,12 @@ impl Body {
     pub(crate) fn http(body: axum::body::Body) -> Self {
         Kind::Http(body).into()
     }
+}
+
+/// Passes a request to an axum router.
+pub(crate) async fn route(router: Router, request: Request<RequestBody>) -> Response<Body> {
+    let Ok(response) = router.oneshot(request.map(axum::body::Body::from)).await;
+    response.map(Body::http)
 }
 
 impl Kind {

@@ -1,335 +1,197 @@
-//! Answers unary calls.
+//! A gRPC call, with its caller and the shared parts of the API.
 
-use std::future::{Future, poll_fn};
-use std::pin::pin;
+use std::ops::Deref;
 use std::sync::Arc;
-use std::task::Poll;
-use std::time::{Duration, Instant};
 
-use bytes::Bytes;
-use etcd_http::Share;
-use etcd_proto::etcdserverpb::RangeRequest;
-use etcd_proto::prost::Message;
-use futures_util::FutureExt as _;
-use http::{HeaderMap, HeaderValue, Response, header};
-use tokio::time::error::Elapsed;
-use tonic::{Code, Status};
+use etcd_http::{Remote, User};
+use etcd_proto::etcdserverpb::ResponseHeader;
+use futures_util::future::BoxFuture;
+use http::{Extensions, HeaderMap};
 
-use super::deferred::{DeferredCall, handle_deferred};
-use super::rest::receive_rest;
-use super::started_call::StartedCall;
-use super::stream::produce;
-use super::{Body, MessageReader, deadline, message};
-use crate::api::Call;
-use crate::body::RequestBody;
-use crate::metrics::{Count, Handled};
-use crate::range::{SingleMessage, may_be_sent_in_parts};
-use crate::{Access, Error, Reply, RequestTimings, validate};
+use super::{Shared, leader_is_lost, requires_leader};
+use crate::limits::{LimitedStreamReader, OpenStream, Owner, RequestReservation, Reserve, SMALL, Slot};
+use crate::replica::ExclusivePermit;
+use crate::rpc::Rpc;
+use crate::{Access, Caller, Credentials, Deferred, Error, Replica, Reply};
 
-/// The usual size limit of an HTTP/2 frame. Up to this size, a request that has already arrived is not counted.
-const FRAME: usize = 16 << 10;
-
-/// A request of a unary call.
-pub(crate) trait Unary: Message + Default {
-    /// Whether the call waits for other clients. If it does, a long duration is not a problem of the server.
-    const WAITS: bool = false;
-    /// The type of the response: a message or a [`Reply`].
-    type Reply: IntoReply;
-
-    /// Returns whether a learner may answer the request.
-    fn for_learner(&self) -> bool {
-        false
-    }
-
-    /// Returns whether the request needs the role `root`, even if other requests of the same call do not.
-    fn needs_admin(&self) -> bool {
-        false
-    }
-
-    /// Returns the part of the request for the log of slow calls.
-    fn summary(&self) -> RequestSummary {
-        RequestSummary::default()
-    }
-
-    /// Returns whether the request is a read-only transaction.
-    fn is_read_only_txn(&self) -> bool {
-        false
-    }
-
-    /// Returns the number of keys in the response, or -1 if this is not known.
-    fn count(_response: &<Self::Reply as IntoReply>::Message) -> i64 {
-        -1
-    }
-
-    /// Validates and executes the request.
-    fn run(self, call: &Call) -> impl Future<Output = Result<Self::Reply, Error>> + Send;
+/// A gRPC call from a connection, the JSON gateway or this process. Cloning it is cheap.
+#[derive(Clone)]
+pub(crate) struct Call {
+    shared: Arc<Shared>,
+    pub(crate) rpc: Rpc,
+    pub(crate) caller: Caller,
+    pub(crate) remote: Remote,
+    /// Whether the client has set the metadata `hasleader`. Streams and waiting calls then end if there is no leader.
+    pub(crate) needs_leader: bool,
 }
 
-/// The result of a call: a message, or a response that is created later.
-pub(crate) trait IntoReply: Send {
-    type Message: Message + 'static;
+impl Deref for Call {
+    type Target = Shared;
 
-    fn into_reply(self) -> Reply<Self::Message>;
-}
-
-impl<M: Message + 'static> IntoReply for M {
-    type Message = M;
-
-    fn into_reply(self) -> Reply<M> {
-        Reply::Ready(self)
+    fn deref(&self) -> &Shared {
+        &self.shared
     }
 }
 
-impl<M: Message + 'static> IntoReply for Reply<M> {
-    type Message = M;
-
-    fn into_reply(self) -> Self {
-        self
+impl Call {
+    pub(crate) fn new(
+        shared: &Arc<Shared>,
+        rpc: Rpc,
+        headers: &HeaderMap,
+        extensions: &Extensions,
+        remote: Remote,
+    ) -> Self {
+        let caller = Credentials::of(headers, extensions).into();
+        Self { shared: Arc::clone(shared), rpc, caller, remote, needs_leader: requires_leader(headers) }
     }
-}
 
-/// The part of a request that may be logged. It never contains values.
-#[derive(Debug, Default)]
-pub(crate) struct RequestSummary {
-    pub(crate) key: Bytes,
-    /// The number of operations.
-    pub(crate) count: i64,
-}
+    /// Returns the call for a long operation, during which the user's token may expire.
+    ///
+    /// # Errors
+    /// The errors of [`crate::Accounts::for_stream`].
+    pub(crate) async fn for_stream(&self) -> Result<Self, Error> {
+        Ok(Self { caller: self.replica.for_stream(&self.caller).await?, ..self.clone() })
+    }
 
-/// Answers a unary call.
-///
-/// The parameters are references, because each async function that owned them would store them again. The whole future
-/// is allocated for each call.
-pub(crate) async fn handle<U: Unary>(
-    call: &Call,
-    headers: &HeaderMap,
-    body: &mut RequestBody,
-) -> Response<Body> {
-    let handled = call.metrics.rpcs().start(call.rpc);
-    let started = Instant::now();
-    match receive_unary::<U>(call, headers, body).await {
-        Ok(received) => {
-            let (request, begun) = received.begin(started, call);
-            let outcome = run(call, request, begun).await;
-            end(call, handled, outcome).await
+    /// Waits until the server must end a long call. Returns the reason.
+    pub(crate) async fn ended(&self) -> Error {
+        tokio::select! {
+            () = self.closing.cancelled() => Error::Stopped,
+            () = leader_is_lost(self), if self.needs_leader => Error::NoLeader,
         }
-        Err(status) => refuse(handled, status),
     }
-}
 
-/// Answers `KV.Range`. A large response is one message that is sent in parts. A small one is sent like that of other
-/// calls.
-///
-/// The size depends on the keys. So the range is first read like a small one, which needs no slot.
-pub(crate) async fn handle_range(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
-    let handled = call.metrics.rpcs().start(call.rpc);
-    let started = Instant::now();
-    let received = match receive_unary::<RangeRequest>(call, headers, body).await {
-        Ok(received) => received,
-        Err(status) => return refuse(handled, status),
-    };
-    let (request, begun) = received.begin(started, call);
-    let again = may_be_sent_in_parts(&request).then(|| request.clone());
-    match (run(call, request, begun).await, again) {
-        (Ok(Done::Deferred(deferred)), Some(request)) => {
-            // This member is already up to date.
-            let request = RangeRequest { serializable: true, ..request };
-            // Boxed, because large ranges would otherwise increase the future of all small ones.
-            // The replica counts the responses that wait, as long as this exists.
-            let DeferredCall { begun, make: _waiting, .. } = *deferred;
-            Box::pin(handle_in_chunks(call, handled, request, begun)).await
-        }
-        (outcome, _) => end(call, handled, outcome).await,
-    }
-}
-
-async fn handle_in_chunks(
-    call: &Call,
-    handled: Handled<'_>,
-    request: RangeRequest,
-    begun: StartedCall,
-) -> Response<Body> {
-    let opening = async {
-        validate::range(&request)?;
-        let slot = call.long_ranges.take(call.owner()).await?;
-        let cursor = slot.prepare(call.replica.open_range(&call.caller, request.clone())).await?;
-        Ok::<_, Error>((slot, cursor))
-    };
-    match begun.wait_for_slot(call.shared(), opening).await {
-        Ok((slot, Some(cursor))) => {
-            let (ongoing, deadline) = (call.metrics.outlive(handled), begun.deadline());
-            let header = call.header(cursor.revision());
-            let whole = SingleMessage { cursor, header, begun, shared: Arc::clone(call.shared()) };
-            produce(ongoing, slot, deadline, Box::new(move |sink| whole.send(sink)))
-        }
-        // The replica cannot read ranges in parts.
-        Ok((_slot, None)) => {
-            let outcome = run(call, request, begun).await;
-            end(call, handled, outcome).await
-        }
-        Err(error) => refuse(handled, error.into()),
-    }
-}
-
-/// An admitted request.
-pub(crate) struct Received<M> {
-    pub(crate) request: M,
-    size: usize,
-    /// The timeout that the client has set.
-    pub(crate) timeout: Option<Duration>,
-    _share: Option<Share>,
-}
-
-impl<M> Received<M> {
-    fn begin(self, started: Instant, call: &Call) -> (M, StartedCall)
-    where
-        M: Unary,
-    {
-        let Self { request, size, timeout, _share } = self;
-        let (summary, is_read_only_txn) = (request.summary(), request.is_read_only_txn());
-        let (rpc, remote) = (call.rpc, call.remote);
-        let delays = RequestTimings::default();
-        let begun = StartedCall {
-            rpc,
-            summary,
-            size,
-            is_read_only_txn,
-            waits: M::WAITS,
-            started,
-            timeout,
-            remote,
-            delays,
-            _share,
+    /// Returns the owner of the call. Limits are shared by owner. If authentication is enabled, all clients without a
+    /// user count as one.
+    pub(crate) fn owner(&self) -> Owner {
+        let connection = match self.remote {
+            Remote::Tcp(address) => Some(address),
+            Remote::Unix => None,
         };
-        (request, begun)
-    }
-}
-
-async fn receive_unary<U: Unary>(
-    call: &Call,
-    headers: &HeaderMap,
-    body: &mut RequestBody,
-) -> Result<Received<U>, Status> {
-    let access = |request: &U| if request.needs_admin() { Access::Admin } else { call.rpc.access() };
-    receive(call, headers, body, |request: &U| (request.for_learner(), access(request))).await
-}
-
-/// Reads a request and checks it. `rules` returns whether a learner may answer the request, and the required access
-/// level.
-pub(crate) async fn receive<M: Message + Default>(
-    call: &Call,
-    headers: &HeaderMap,
-    body: &mut RequestBody,
-    rules: impl Fn(&M) -> (bool, Access),
-) -> Result<Received<M>, Status> {
-    refuse_compressed(headers)?;
-    let timeout = deadline::timeout(headers)?;
-    let mut message = MessageReader::new(call.options.receive_limit());
-    let share = match message.fill(body, FRAME).now_or_never() {
-        Some(Err(status)) => return Err(status),
-        // Most requests have arrived completely. Some clients end them with an empty frame.
-        Some(Ok(true)) => None,
-        Some(Ok(false)) | None => {
-            let rest = receive_rest(call, headers, body, &mut message);
-            Box::pin(tokio::time::timeout(call.options.request_read_timeout, rest))
-                .await
-                .map_err(|_| Status::deadline_exceeded("the request was not sent in time"))??
+        Owner {
+            user: match self.replica.user(&self.caller) {
+                Some(name) => User::Named(name),
+                None if self.replica.auth_enabled() => None.into(),
+                None => self.remote.ip().into(),
+            },
+            connection,
         }
-    };
-    let bytes = message.finish()?;
-    call.metrics.rpcs().received(call.rpc, bytes.len());
-    let size = bytes.len();
-    let request = message::decode(bytes)?;
-    let (for_learner, access) = rules(&request);
-    call.admit(headers, for_learner)?;
-    if matches!(access, Access::User | Access::Admin) {
-        call.replica.authorize(&call.caller, access).await?;
     }
-    Ok(Received { request, size, timeout, _share: share })
-}
 
-/// The result of a call on the thread of its connection.
-enum Done {
-    /// The response with its frame.
-    Frame(Bytes),
-    Deferred(Box<DeferredCall>),
-}
-
-async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Result<Done, Status> {
-    let cancelled = |delays| begun.record_with(call.shared(), Err(Code::Cancelled), delays);
-    // If the client has set no deadline, the timeout of the replica ends the call.
-    let (outcome, delays) = RequestTimings::of(within(begun.left(), request.run(call)), cancelled).await;
-    begun.delays = delays;
-    let response = match outcome {
-        Ok(Ok(response)) => response.into_reply(),
-        outcome => {
-            let status = match outcome {
-                Ok(Err(error)) => error.into(),
-                // Go's text. For calls that do not wait, the text begins with `etcdserver: `, as in etcd.
-                _ if U::WAITS => Status::deadline_exceeded("context deadline exceeded"),
-                _ => Error::DeadlineExceeded.into(),
-            };
-            begun.record(call.shared(), Err(status.code()));
-            return Err(status);
+    /// Waits for a response that is known to be small. If it takes long to create, it needs a slot, and ends when the
+    /// returned future is dropped.
+    ///
+    /// # Errors
+    /// The errors of the request, and `TooManyRequests` if there is no free slot in time.
+    pub(crate) async fn complete<T: Send + 'static>(
+        &self,
+        response: impl Future<Output = Result<Reply<T>, Error>>,
+    ) -> Result<T, Error> {
+        match response.await? {
+            Reply::Ready(response) => Ok(response),
+            // Boxed, because it is rare.
+            Reply::Deferred(deferred) => Box::pin(self.create(deferred)).await,
         }
-    };
-    match response {
-        Reply::Ready(response) => {
-            let frame = message::encode(&response)?;
-            begun.record(call.shared(), Ok((frame.len(), U::count(&response))));
-            Ok(Done::Frame(frame))
+    }
+
+    async fn create<T: Send + 'static>(&self, deferred: Deferred<T>) -> Result<T, Error> {
+        let (turn, slot) = match self.room_for_deferred(deferred.needs_turn()).await {
+            Err(error) if deferred.has_changed() => return Err(error.after_a_change()),
+            taken => taken?,
+        };
+        let _ends_with_the_call = slot.ended().clone().drop_guard();
+        let create = move || deferred.make(&|| !slot.ended().is_cancelled(), turn);
+        tokio::task::spawn_blocking(create).await.map_err(|_| Error::Stopped)?
+    }
+
+    /// Waits until a [`Deferred`] response can be created: for its turn if it needs one, and for a slot.
+    ///
+    /// # Errors
+    /// `TooManyRequests` if this takes too long.
+    pub(crate) async fn room_for_deferred(
+        &self,
+        needs_turn: bool,
+    ) -> Result<(Option<ExclusivePermit>, Slot), Error> {
+        // The turn comes first, because waiting for it may take long.
+        let turn = match needs_turn {
+            true => Some(ExclusivePermit::new(self.limits.exclusive.take(self.owner()).await?)),
+            false => None,
+        };
+        Ok((turn, self.limits.large_responses.take(self.owner()).await?))
+    }
+
+    /// Starts to count an open stream.
+    ///
+    /// # Errors
+    /// The errors of [`OpenStream::new`].
+    pub(crate) fn open_stream(&self) -> Result<OpenStream, Error> {
+        OpenStream::new(&self.limits.open_streams, self.owner().user)
+    }
+
+    /// Returns a reader for the request stream of this call.
+    pub(crate) fn stream_reader(&self) -> LimitedStreamReader {
+        LimitedStreamReader::new(self.clone())
+    }
+
+    /// Returns the parts that all calls share.
+    pub(crate) fn shared(&self) -> &Arc<Shared> {
+        &self.shared
+    }
+
+    /// Fills a response header. The revision is only set if the replica has not set it.
+    pub(crate) fn fill(&self, header: &mut Option<ResponseHeader>) {
+        fill(&*self.replica, header);
+    }
+
+    /// Returns a complete response header with this revision.
+    pub(crate) fn header(&self, revision: i64) -> ResponseHeader {
+        let mut header = Some(ResponseHeader { revision, ..ResponseHeader::default() });
+        self.fill(&mut header);
+        header.unwrap_or_default()
+    }
+
+    /// Fills the header of a response now, or when it is created.
+    pub(crate) fn fill_response<M: Send + 'static>(
+        &self,
+        response: Reply<M>,
+        header: fn(&mut M) -> &mut Option<ResponseHeader>,
+    ) -> Reply<M> {
+        match response {
+            Reply::Ready(mut message) => {
+                self.fill(header(&mut message));
+                Reply::Ready(message)
+            }
+            deferred @ Reply::Deferred(_) => {
+                let replica = Arc::clone(&self.replica);
+                deferred.map(move |mut message| {
+                    fill(&*replica, header(&mut message));
+                    message
+                })
+            }
         }
-        Reply::Deferred(deferred) => Ok(Done::Deferred(Box::new(DeferredCall::new::<U>(begun, deferred)))),
     }
 }
 
-/// Sends the response, or creates it on another thread first.
-async fn end(call: &Call, handled: Handled<'_>, outcome: Result<Done, Status>) -> Response<Body> {
-    match outcome {
-        Ok(Done::Frame(frame)) => finish(handled, frame),
-        // Boxed, because it is rare.
-        Ok(Done::Deferred(deferred)) => Box::pin(handle_deferred(call, handled, *deferred)).await,
-        Err(status) => refuse(handled, status),
+impl Reserve for Call {
+    fn reserve_small(&self) -> RequestReservation {
+        RequestReservation::new(&self.limits.unfinished_requests, self.remote, 1)
+    }
+
+    fn reserve_large(&self) -> BoxFuture<'_, Result<RequestReservation, Error>> {
+        Box::pin(async {
+            self.replica.authorize(&self.caller, Access::User).await?;
+            Ok(RequestReservation::new(&self.limits.large_requests, self.remote, SMALL))
+        })
     }
 }
 
-/// Like tokio's `timeout`, but without a timer if the future completes at once, as most do.
-pub(super) async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Result<T, Elapsed> {
-    let mut work = pin!(work);
-    match poll_fn(|context| Poll::Ready(work.as_mut().poll(context))).await {
-        Poll::Ready(done) => Ok(done),
-        Poll::Pending if limit == Duration::MAX => Ok(work.await),
-        // Boxed, because a timer would double the size of the call's future.
-        Poll::Pending => Box::pin(tokio::time::timeout(limit, work)).await,
+fn fill(replica: &dyn Replica, header: &mut Option<ResponseHeader>) {
+    let member_view = replica.member_view();
+    let header = header.get_or_insert_default();
+    header.cluster_id = member_view.cluster_id.get();
+    header.member_id = member_view.member_id.get();
+    header.raft_term = member_view.term;
+    if header.revision == 0 {
+        header.revision = member_view.revision;
     }
-}
-
-fn refuse_compressed(headers: &HeaderMap) -> Result<(), Status> {
-    match headers.get("grpc-encoding") {
-        None => Ok(()),
-        Some(encoding) if encoding == "identity" => Ok(()),
-        Some(encoding) => Err(Status::unimplemented(format!(
-            "grpc: Decompressor is not installed for grpc-encoding {:?}",
-            String::from_utf8_lossy(encoding.as_bytes())
-        ))),
-    }
-}
-
-/// Returns the response of a successful unary call, and counts it.
-fn finish(mut handled: Handled<'_>, frame: Bytes) -> Response<Body> {
-    handled.sent(frame.len());
-    handled.done(Code::Ok);
-    with_content_type(Body::message(frame))
-}
-
-/// Returns the response of a call that has failed before its first message, and counts it.
-pub(crate) fn refuse(mut call: impl Count, status: Status) -> Response<Body> {
-    call.done(status.code());
-    status.into_http()
-}
-
-pub(super) fn with_content_type(body: Body) -> Response<Body> {
-    let mut response = Response::new(body);
-    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    response
 }

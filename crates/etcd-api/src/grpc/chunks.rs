@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use super::Body;
-use super::call::with_content_type;
+use super::unary::with_content_type;
 
 /// A part of a response.
 #[derive(Debug)]

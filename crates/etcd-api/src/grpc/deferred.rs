@@ -9,11 +9,10 @@ use bytes::Bytes;
 use etcd_http::run_cpu_bound;
 use http::Response;
 
-use super::call::{IntoReply, Unary, refuse};
 use super::started_call::StartedCall;
 use super::stream::{Sink, produce};
-use super::{Body, message};
-use crate::api::{Call, Shared};
+use super::unary::{IntoReply, Unary, refuse};
+use super::{Body, Call, Shared, message};
 use crate::metrics::Handled;
 use crate::replica::ExclusivePermit;
 use crate::{Deferred, Error};
@@ -22,9 +21,9 @@ use crate::{Deferred, Error};
 const PART_BYTES: usize = 64 << 10;
 
 /// A call whose response is created later.
-pub(super) struct DeferredCall {
-    pub(super) begun: StartedCall,
-    pub(super) make: Box<MakeFrame>,
+pub(crate) struct DeferredCall {
+    pub(crate) begun: StartedCall,
+    pub(crate) make: Box<MakeFrame>,
     /// Whether the request was already applied.
     has_changed: bool,
     needs_turn: bool,

@@ -8,9 +8,9 @@ use tonic_health::ServingStatus;
 use tonic_health::server::HealthReporter;
 use tracing::info;
 
-use super::{Body, refuse};
-use crate::api::{Call, SMALL, route};
+use super::{Body, Call, refuse, route};
 use crate::body::RequestBody;
+use crate::limits::SMALL;
 use crate::metrics::Count as _;
 
 /// The service and its current status.

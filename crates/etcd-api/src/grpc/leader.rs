@@ -2,7 +2,7 @@
 
 use http::HeaderMap;
 
-use crate::api::Shared;
+use super::Shared;
 
 /// The number of consecutive election timeouts without a leader after which a stream ends.
 ///

@@ -5,8 +5,8 @@ use etcd_proto::prost::Message;
 use http_body::Body as _;
 use tonic::Status;
 
-use crate::api::{SMALL, next_data};
 use crate::body::RequestBody;
+use crate::limits::{SMALL, next_data};
 
 /// The size of the flags and the length.
 pub(crate) const PREFIX: usize = 5;

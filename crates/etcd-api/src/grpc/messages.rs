@@ -4,8 +4,8 @@ use bytes::{Bytes, BytesMut};
 use tonic::Status;
 
 use super::message::{PREFIX, size_in};
-use crate::api::LimitedStreamReader;
 use crate::body::RequestBody;
+use crate::limits::LimitedStreamReader;
 
 /// Reads the messages of a request stream.
 pub(crate) struct Messages {

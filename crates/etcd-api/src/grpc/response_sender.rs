@@ -8,7 +8,7 @@ use tonic::Status;
 use super::stream::{QUEUE, QueuedChunks};
 use super::{Body, Chunk, ChunkSource as _, message};
 use crate::Error;
-use crate::api::OpenStream;
+use crate::limits::OpenStream;
 use crate::metrics::{Count as _, Ongoing};
 
 /// Sends the messages of a response. If it is dropped without [`ResponseSender::end`], the response is incomplete.

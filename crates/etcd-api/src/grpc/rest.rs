@@ -4,10 +4,10 @@ use etcd_http::Share;
 use http::HeaderMap;
 use tonic::Status;
 
-use super::MessageReader;
+use super::{Call, MessageReader};
 use crate::Access;
-use crate::api::{Call, SMALL, size_of_waiting};
 use crate::body::RequestBody;
+use crate::limits::{Reserve as _, SMALL, size_of_waiting};
 
 /// Reads the rest of a request. Returns a share of the limit if the request is large.
 pub(super) async fn receive_rest(
@@ -17,7 +17,7 @@ pub(super) async fn receive_rest(
     message: &mut MessageReader,
 ) -> Result<Option<Share>, Status> {
     let waiting = size_of_waiting(headers);
-    let mut unfinished = call.unfinished();
+    let mut unfinished = call.reserve_small();
     while message.size() <= SMALL {
         unfinished.count(waiting + message.size())?;
         let bound = message.size();

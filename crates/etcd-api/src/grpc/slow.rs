@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use etcd_http::Remote;
 use tonic::Code;
 use tracing::warn;
 
 use super::RequestSummary;
-use crate::serve::Remote;
 use crate::{RequestTimings, Wait};
 
 /// The maximum number of bytes of a key in a log line.

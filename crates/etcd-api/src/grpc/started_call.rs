@@ -2,14 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use etcd_http::Share;
+use etcd_http::{Remote, Share};
 use tonic::Code;
 
-use super::call::within;
 use super::slow::Finished;
-use super::{RequestSummary, Rpc};
-use crate::api::Shared;
-use crate::serve::Remote;
+use super::unary::within;
+use super::{RequestSummary, Shared};
+use crate::rpc::Rpc;
 use crate::{Error, RequestTimings, Wait};
 
 /// A call that is being answered, with the data for metrics and for the log of slow calls.
@@ -36,12 +35,12 @@ impl StartedCall {
         self.timeout.map_or(Duration::MAX, |timeout| timeout.saturating_sub(self.started.elapsed()))
     }
 
-    pub(super) fn deadline(&self) -> Option<Instant> {
+    pub(crate) fn deadline(&self) -> Option<Instant> {
         self.timeout.and_then(|timeout| self.started.checked_add(timeout))
     }
 
     /// Waits for a slot until the deadline of the client. Records the call if it ends here.
-    pub(super) async fn wait_for_slot<T>(
+    pub(crate) async fn wait_for_slot<T>(
         &self,
         shared: &Shared,
         slot: impl Future<Output = Result<T, Error>>,

@@ -18,17 +18,17 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
 
-#[cfg(test)]
-use super::Rpc;
-use super::call::{receive, refuse};
+use super::Call;
+use super::unary::{receive, refuse};
 use super::{Body, Chunk, ChunkSource, message};
 use crate::Error;
-use crate::api::Call;
 use crate::body::RequestBody;
+#[cfg(test)]
+use crate::limits::Owner;
+use crate::limits::{FairSemaphore, Slot};
 use crate::metrics::{Count as _, Ongoing};
 #[cfg(test)]
-use crate::slots::Owner;
-use crate::slots::{FairSemaphore, Slot};
+use crate::rpc::Rpc;
 
 /// The maximum number of messages that wait for the client.
 pub(super) const QUEUE: usize = 2;
@@ -73,7 +73,7 @@ pub(crate) async fn handle_stream<S: ServerStream>(
 }
 
 /// Runs `producer` on another thread, and returns its response.
-pub(super) fn produce(
+pub(crate) fn produce(
     ongoing: Ongoing,
     slot: Slot,
     deadline: Option<Instant>,

@@ -15,7 +15,7 @@ use http::{Method, StatusCode};
 use tracing::{error, warn};
 
 use super::{not_allowed, text};
-use crate::api::Shared;
+use crate::grpc::Shared;
 use crate::replica::complete;
 use crate::{Caller, Error};
 

@@ -14,7 +14,7 @@ use tracing::warn;
 
 use super::checks::read;
 use super::{not_allowed, text};
-use crate::api::Shared;
+use crate::grpc::Shared;
 
 #[derive(Serialize)]
 struct Health {

@@ -8,7 +8,7 @@ use etcd_metrics::open_files_limit;
 use http::header;
 use serde::Serialize;
 
-use crate::api::Shared;
+use crate::grpc::Shared;
 
 #[derive(Serialize)]
 struct Vars<'a> {

@@ -7,7 +7,7 @@ use etcd_metrics::Histogram;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::DescriptorEncoder;
 
-use crate::grpc::Rpc;
+use crate::rpc::Rpc;
 
 /// Durations by type and success.
 #[derive(Debug)]

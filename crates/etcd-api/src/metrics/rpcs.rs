@@ -13,7 +13,7 @@ use prometheus_client::metrics::counter::ConstCounter;
 use tonic::Code;
 
 use super::Detail;
-use crate::grpc::Rpc;
+use crate::rpc::Rpc;
 
 /// The names of the codes in grpc-go, by number.
 const CODES: [&str; 17] = [

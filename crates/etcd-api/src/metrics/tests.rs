@@ -3,7 +3,7 @@ use prometheus_client::registry::Registry;
 use tonic::Code;
 
 use super::{Count as _, Detail, Metrics};
-use crate::grpc::Rpc;
+use crate::rpc::Rpc;
 
 fn page(register: impl FnOnce(&mut Registry)) -> String {
     let mut registry = Registry::default();

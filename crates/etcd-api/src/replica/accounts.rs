@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use etcd_proto::authpb::Permission;
-use etcd_proto::etcdserverpb::WatchCreateRequest;
+use etcd_proto::etcdserverpb::{self as pb, WatchCreateRequest};
 use tokio::sync::watch;
 
-use crate::{Access, AccountChange, Caller, Error};
+use crate::{Access, Caller, Error};
 
 /// The users and roles of a replica, and the checks of permissions.
 ///
@@ -101,4 +101,33 @@ pub trait Accounts: Send + Sync + 'static {
     async fn roles(&self, _caller: &Caller) -> Result<Vec<String>, Error> {
         Ok(Vec::new())
     }
+}
+
+/// A request that changes users or roles, or that enables or disables authentication.
+///
+/// It has no `Debug`, because some requests contain a password.
+#[non_exhaustive]
+pub enum AccountChange {
+    /// Enables authentication.
+    Enable(pb::AuthEnableRequest),
+    /// Disables authentication.
+    Disable(pb::AuthDisableRequest),
+    /// Adds a user. Contains the plain password.
+    UserAdd(pb::AuthUserAddRequest),
+    /// Removes a user.
+    UserDelete(pb::AuthUserDeleteRequest),
+    /// Changes a password. Contains the plain password.
+    UserChangePassword(pb::AuthUserChangePasswordRequest),
+    /// Grants a role to a user.
+    UserGrantRole(pb::AuthUserGrantRoleRequest),
+    /// Revokes a role from a user.
+    UserRevokeRole(pb::AuthUserRevokeRoleRequest),
+    /// Adds a role.
+    RoleAdd(pb::AuthRoleAddRequest),
+    /// Removes a role.
+    RoleDelete(pb::AuthRoleDeleteRequest),
+    /// Grants a permission to a role.
+    RoleGrantPermission(pb::AuthRoleGrantPermissionRequest),
+    /// Revokes a permission from a role.
+    RoleRevokePermission(pb::AuthRoleRevokePermissionRequest),
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::runtime::Handle;
 
-use crate::slots::Slot;
+use crate::limits::Slot;
 
 /// The turn of a request that delays all others while it is applied. Such requests run one after another. Dropping the
 /// turn starts the next one.

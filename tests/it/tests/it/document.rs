@@ -46,7 +46,7 @@ fn json_paths<'a>(table: &'a str, path: &str) -> Vec<&'a str> {
 #[test]
 fn every_call_has_a_row_with_all_its_fields_and_paths() {
     let document = read("docs/api.md");
-    let (rows, table) = (rows(&document), read("crates/etcd-api/src/grpc/rpc.rs"));
+    let (rows, table) = (rows(&document), read("crates/etcd-api/src/rpc.rs"));
     for method in METHODS {
         let path = method.path.trim_start_matches('/');
         let row =

@@ -1,6 +1,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use etcd_http::Remote;
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Metadata, Subscriber};
@@ -8,7 +9,6 @@ use tracing::{Event, Metadata, Subscriber};
 use super::{Finished, SlowLog};
 use crate::RequestTimings;
 use crate::grpc::RequestSummary;
-use crate::serve::Remote;
 
 /// Stores the fields of all log lines.
 #[derive(Clone, Default)]
