@@ -14,15 +14,15 @@ use tokio::time::timeout;
 use tokio_util::either::Either;
 use tracing::debug;
 
-use crate::backpressure::Backpressure;
 use crate::client::{Client, Remote};
 use crate::drain::Drain;
 use crate::layer::{Layered, WriteTimeout, YieldingWriter};
+use crate::limits::backpressure::Backpressure;
+use crate::limits::slots::Slot;
 use crate::listener::Detached;
 use crate::options::Options;
 use crate::protocol::{Protocol, detect};
 use crate::service::Service;
-use crate::slots::Slot;
 use crate::tls;
 use crate::upgrade::Upgrades;
 

@@ -33,41 +33,31 @@ mod serve;
 mod service;
 
 mod client;
-mod cpu_bound;
-mod encoding;
-mod listener;
-mod priority;
-mod wake_ups;
-mod workers;
-
-mod backpressure;
 mod connection;
 mod drain;
-mod fair_limit;
-mod slots;
-mod streams;
+mod encoding;
+mod host;
+mod listener;
+mod protocol;
 mod tls;
 mod upgrade;
 
+mod http2;
 pub mod layer;
+mod limits;
+mod runtime;
 
-mod authority;
-mod frame;
-mod host;
-mod pings;
-mod protocol;
-
-pub use backpressure::{SlowClient, has_capacity, wait_for_capacity};
 pub use client::{Client, Remote};
-pub use cpu_bound::run_cpu_bound;
 pub use encoding::Encoding;
-pub use fair_limit::{FairLimit, Full, Share, User, network};
+pub use http2::streams::reset_with;
+pub use limits::backpressure::{SlowClient, has_capacity, wait_for_capacity};
+pub use limits::fair_limit::{FairLimit, Full, Share, User, network};
 pub use listener::Listener;
 pub use options::{Http2Options, Options, WhenFull};
-pub use priority::lower_priority;
+pub use runtime::cpu_bound::run_cpu_bound;
+pub use runtime::priority::lower_priority;
+pub use runtime::wake_ups::{StreamWaker, in_batch};
+pub use runtime::workers::{StartError, Workers};
 pub use serve::serve;
 pub use service::{Routes, Service};
-pub use streams::reset_with;
 pub use upgrade::{Upgrade, Upgrades};
-pub use wake_ups::{StreamWaker, in_batch};
-pub use workers::{StartError, Workers};

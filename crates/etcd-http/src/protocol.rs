@@ -6,7 +6,7 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 
-use crate::frame::PREFACE;
+use crate::http2::frame::PREFACE;
 use crate::layer::{IoLayer, Layered};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -8,17 +8,17 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tracing::{debug, warn};
 
-use crate::backpressure::Backpressure;
 use crate::client::Remote;
 use crate::connection::{Connection, DrainOnDrop, Port};
 use crate::drain::Drain;
-use crate::fair_limit::FairLimit;
+use crate::http2::streams::Resettable;
+use crate::limits::backpressure::Backpressure;
+use crate::limits::fair_limit::FairLimit;
+use crate::limits::slots::{Slot, Slots};
 use crate::listener::{Detached, Listener, Socket};
 use crate::options::Options;
+use crate::runtime::workers::Workers;
 use crate::service::Service;
-use crate::slots::{Slot, Slots};
-use crate::streams::Resettable;
-use crate::workers::Workers;
 
 /// If the limit of unread responses is reached, a client that has read nothing for this time can lose its
 /// connection to any other one.

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 
-use crate::backpressure::Backpressure;
+use crate::limits::backpressure::Backpressure;
 
 /// A body that drops a guard after it was sent.
 pub(super) struct Guarded<B, G> {

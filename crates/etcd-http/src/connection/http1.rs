@@ -16,11 +16,11 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 
 use super::guarded::Guarded;
 use super::{Graceful, Port, Stream};
-use crate::backpressure::Backpressure;
 use crate::client::Client;
 use crate::host;
+use crate::limits::backpressure::Backpressure;
+use crate::limits::slots::{OpenRequest, SharedSlot};
 use crate::service::Service;
-use crate::slots::{OpenRequest, SharedSlot};
 
 impl<S: Service> Port<S> {
     pub(super) fn http1<T: Stream>(

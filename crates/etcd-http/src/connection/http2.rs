@@ -13,15 +13,15 @@ use hyper_util::server::graceful::GracefulConnection;
 
 use super::guarded::Guarded;
 use super::{Graceful, Port, Stream};
-use crate::authority::AuthorityRewriter;
-use crate::backpressure::Backpressure;
 use crate::client::Client;
+use crate::http2::authority::AuthorityRewriter;
+use crate::http2::pings::{OpenCalls, PingLimiter};
+use crate::http2::streams::Streams;
 use crate::layer::{Layered, WriteCoalescer};
+use crate::limits::backpressure::Backpressure;
+use crate::limits::slots::{OpenRequest, SharedSlot};
 use crate::options::Http2Options;
-use crate::pings::{OpenCalls, PingLimiter};
 use crate::service::Service;
-use crate::slots::{OpenRequest, SharedSlot};
-use crate::streams::Streams;
 
 /// The number of unread bytes that a client may send on one stream.
 const STREAM_WINDOW: u32 = 1 << 20;

@@ -19,7 +19,7 @@ use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::frame::{DATA, HEADERS, PREFACE};
+use crate::http2::frame::{DATA, HEADERS, PREFACE};
 use crate::layer::IoLayer;
 use frames::FrameTracker;
 use goaway::GoAway;

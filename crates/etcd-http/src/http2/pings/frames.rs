@@ -1,6 +1,6 @@
 //! Tracks the frames in one direction of a connection.
 
-use crate::frame::{CONTINUATION, FRAME_HEADER_LEN, FrameHeader, HEADERS};
+use crate::http2::frame::{CONTINUATION, FRAME_HEADER_LEN, FrameHeader, HEADERS};
 
 /// The position within the frames of one direction.
 #[derive(Debug)]

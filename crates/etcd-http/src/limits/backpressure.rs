@@ -15,7 +15,7 @@ use bytes::Bytes;
 use tokio::sync::{Mutex, Notify};
 
 use crate::client::Remote;
-use crate::fair_limit::{FairLimit, Full, Share};
+use crate::limits::fair_limit::{FairLimit, Full, Share};
 
 /// The number of unread bytes at which a connection gets no further large responses.
 const MAX_UNREAD: usize = 32 << 20;

@@ -2,7 +2,7 @@
 
 use super::block::{Block, MAX_PAYLOAD, is_plain};
 use super::hpack::{self, Rewriter};
-use crate::frame::{CONTINUATION, FRAME_HEADER_LEN, FrameHeader, PREFACE};
+use crate::http2::frame::{CONTINUATION, FRAME_HEADER_LEN, FrameHeader, PREFACE};
 
 /// Parses the frames of a connection and rewrites header blocks.
 ///

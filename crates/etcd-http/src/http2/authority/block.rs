@@ -5,7 +5,7 @@
 //! CONTINUATION: fragment
 //! ```
 
-use crate::frame::{CONTINUATION, END_HEADERS, FRAME_HEADER_LEN, FrameHeader};
+use crate::http2::frame::{CONTINUATION, END_HEADERS, FRAME_HEADER_LEN, FrameHeader};
 
 /// The maximum payload of a frame. This is the default of HTTP/2, and the server does not change it.
 pub(super) const MAX_PAYLOAD: usize = 16 << 10;

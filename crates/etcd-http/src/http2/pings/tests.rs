@@ -13,7 +13,7 @@ use super::rule::Rule;
 use super::{OpenCalls, PingLimiter};
 use crate::layer::Layered;
 
-const PREFACE: usize = crate::frame::PREFACE.len();
+const PREFACE: usize = crate::http2::frame::PREFACE.len();
 
 const MIN: Duration = Duration::from_secs(5);
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-use crate::frame::{FrameHeader, GOAWAY};
+use crate::http2::frame::{FrameHeader, GOAWAY};
 
 /// The time limit for the client to close the connection.
 ///

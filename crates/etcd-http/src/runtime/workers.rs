@@ -1,17 +1,16 @@
 //! The threads that serve connections.
 
 use std::future::Future;
-use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::thread;
+use std::{io, thread};
 
 use tokio::runtime;
 use tokio::sync::mpsc;
 
-use crate::priority::lower_priority;
-use crate::wake_ups;
+use crate::runtime::priority::lower_priority;
+use crate::runtime::wake_ups;
 
 /// A worker thread could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -124,7 +123,7 @@ mod tests {
     use tokio::sync::oneshot;
 
     use super::*;
-    use crate::priority::BLOCKING_NICE;
+    use crate::runtime::priority::BLOCKING_NICE;
 
     #[tokio::test]
     async fn only_blocking_work_has_a_low_priority() {

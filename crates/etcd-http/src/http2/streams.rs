@@ -15,7 +15,7 @@ use hyper::rt::Executor;
 use pin_project_lite::pin_project;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
-use crate::backpressure::{self, Backpressure};
+use crate::limits::backpressure::{self, Backpressure};
 
 thread_local! {
     /// The token that the currently running task has passed to [`reset_with`].

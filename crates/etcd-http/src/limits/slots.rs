@@ -7,7 +7,7 @@ use std::time::Instant;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::client::Remote;
-use crate::fair_limit::{FairLimit, Full, Share};
+use crate::limits::fair_limit::{FairLimit, Full, Share};
 use crate::options::{Options, WhenFull};
 
 /// The slots for the open connections of a port.
