@@ -23,6 +23,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
 
 use bytes::{BufMut as _, Bytes};
+use etcd_grpc::PREFIX;
 use etcd_http::{Client, Remote, run_cpu_bound};
 use etcd_proto::schema::{METHODS, Method};
 use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
@@ -30,7 +31,7 @@ use http::{Extensions, HeaderMap, Request, Response, StatusCode, Version};
 use tonic::Status;
 
 use crate::body::RequestBody;
-use crate::grpc::{Body, Call, Shared, deadline};
+use crate::grpc::{Body, Call, Shared};
 use crate::http::{AccessRules, text};
 use crate::limits::{RequestReservation, Reserve as _, SMALL, size_of_waiting};
 use crate::rpc::Rpc;
@@ -50,9 +51,6 @@ static CALLS: LazyLock<HashMap<&str, (Rpc, &'static Method)>> = LazyLock::new(||
 /// as in etcd.
 const COMMON_NAME_IGNORED: &str =
     "CommonName of client sending a request against gateway will be ignored and not used as expected\n";
-
-/// The size of the gRPC frame before a message.
-const PREFIX: usize = 5;
 
 /// The server that executes the calls of the gateway.
 pub(crate) trait Backend: Send + Sync + 'static {
@@ -117,7 +115,7 @@ async fn handle_call(api: impl Backend, request: Request<RequestBody>, remote: R
         discard(body).await;
         return failure(&Status::unimplemented("Method Not Allowed"));
     }
-    if deadline::timeout(&parts.headers).is_err() {
+    if etcd_grpc::timeout(&parts.headers).is_err() {
         let value = parts.headers.get("grpc-timeout").map(HeaderValue::as_bytes).unwrap_or_default();
         return failure(&Status::invalid_argument(format!("invalid grpc-timeout: {}", value.escape_ascii())));
     }
@@ -207,7 +205,7 @@ fn frame(method: &Method, json: &[u8]) -> Result<Bytes, Status> {
     frame.put_bytes(0, PREFIX);
     decode::message(method.request, json, &mut frame).map_err(|error| Status::invalid_argument(error.0))?;
     let length = u32::try_from(frame.len() - PREFIX).map_err(|_| Status::resource_exhausted("too large"))?;
-    frame[1..PREFIX].copy_from_slice(&length.to_be_bytes());
+    frame[..PREFIX].copy_from_slice(&etcd_grpc::prefix(length));
     Ok(frame.into())
 }
 

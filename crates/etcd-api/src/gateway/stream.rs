@@ -1,17 +1,18 @@
 //! Calls with a stream of requests or responses. Requests are JSON values, one after another. Each response is a line
 //! `{"result":…}`.
 
-use bytes::{Buf as _, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
+use etcd_grpc::{SEND_LIMIT, error_in, take_message};
 use etcd_proto::schema::Method;
 use futures_util::{StreamExt as _, stream};
 use http::{HeaderMap, Response};
 use http_body_util::BodyExt as _;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::body::Values;
 use super::failure::{chunk, stream_failure};
 use super::transcoder::cut_off;
-use super::{Backend, Gateway, PREFIX, encode, frame, malformed, success};
+use super::{Backend, Gateway, encode, frame, malformed, success};
 use crate::grpc::Body;
 
 impl<B: Backend> Gateway<B> {
@@ -76,33 +77,21 @@ impl JsonResponses {
     /// Returns the next line, or `None` if the call has ended successfully.
     async fn next(&mut self) -> Option<Result<Vec<u8>, Status>> {
         loop {
-            if let Some(message) = self.message() {
-                return Some(self.line(message));
+            if let Some(message) = take_message(&mut self.gathered, SEND_LIMIT).transpose() {
+                return Some(message.and_then(|message| self.line(message)));
             }
             match self.body.frame().await {
-                None => return self.headers.take().and_then(|headers| failed(&headers)),
+                None => return self.headers.take().and_then(|headers| error_in(&headers)).map(Err),
                 Some(Err(error)) => return Some(Err(cut_off(error))),
                 Some(Ok(frame)) => match frame.into_data() {
                     Ok(data) => self.gathered.extend_from_slice(&data),
                     Err(frame) => {
                         self.headers = None;
-                        return frame.into_trailers().ok().and_then(|trailers| failed(&trailers));
+                        return frame.into_trailers().ok().and_then(|trailers| error_in(&trailers)).map(Err);
                     }
                 },
             }
         }
-    }
-
-    fn message(&mut self) -> Option<Bytes> {
-        let prefix = self.gathered.first_chunk::<PREFIX>()?;
-        let [_, length @ ..] = *prefix;
-        let end = PREFIX.checked_add(u32::from_be_bytes(length) as usize)?;
-        if self.gathered.len() < end {
-            return None;
-        }
-        let mut message = self.gathered.split_to(end).freeze();
-        message.advance(PREFIX);
-        Some(message)
     }
 
     fn line(&mut self, message: Bytes) -> Result<Vec<u8>, Status> {
@@ -112,10 +101,6 @@ impl JsonResponses {
         line.extend_from_slice(b"}\n");
         Ok(line)
     }
-}
-
-fn failed(headers: &HeaderMap) -> Option<Result<Vec<u8>, Status>> {
-    Status::from_header_map(headers).filter(|status| status.code() != Code::Ok).map(Err)
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 
 use axum::body::Body as HttpBody;
 use bytes::{Buf as _, Bytes, BytesMut};
+use etcd_grpc::PREFIX;
 use etcd_http::run_cpu_bound;
 use etcd_proto::prost::encoding::{decode_key, decode_varint};
 use etcd_proto::schema::Message;
@@ -12,10 +13,10 @@ use futures_util::stream;
 use http::{HeaderMap, Response};
 use http_body_util::BodyExt as _;
 use tokio::task::yield_now;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::encode::{self, Fields, whole_fields};
-use super::{PREFIX, malformed};
+use super::malformed;
 use crate::grpc::Body;
 
 /// The maximum size of a response that is converted at once, on the thread of the connection. This takes about a
@@ -110,10 +111,7 @@ impl ResponseTranscoder {
     }
 
     fn check_status(&self) -> Result<(), Status> {
-        match Status::from_header_map(&self.headers) {
-            Some(status) if status.code() != Code::Ok => Err(status),
-            _ => Ok(()),
-        }
+        etcd_grpc::error_in(&self.headers).map_or(Ok(()), Err)
     }
 }
 
@@ -156,6 +154,8 @@ mod tests {
     use http::HeaderValue;
     use http_body::Frame;
     use http_body_util::StreamBody;
+
+    use tonic::Code;
 
     use super::*;
 

@@ -5,10 +5,10 @@ use std::task::{Context, Poll};
 
 use axum::Router;
 use bytes::Bytes;
-use http::{HeaderMap, HeaderName, HeaderValue, Request, Response};
+use etcd_grpc::trailers;
+use http::{Request, Response};
 use http_body::{Frame, SizeHint};
 use tokio_util::sync::CancellationToken;
-use tonic::Status;
 use tower::ServiceExt as _;
 
 use super::{Chunk, ChunkSource};
@@ -96,7 +96,7 @@ impl Kind {
             }
             Self::Success => {
                 *self = Self::Empty;
-                Poll::Ready(Some(Ok(Frame::trailers(success()))))
+                Poll::Ready(Some(Ok(Frame::trailers(trailers(None)))))
             }
             Self::Stream(messages) => {
                 let Poll::Ready(part) = messages.poll_part(context) else { return Poll::Pending };
@@ -104,7 +104,7 @@ impl Kind {
                     Chunk::Bytes(bytes) => Ok(Frame::data(bytes)),
                     Chunk::End(ended) => {
                         *self = Self::Empty;
-                        Ok(Frame::trailers(trailers(&ended)))
+                        Ok(Frame::trailers(trailers(ended.as_ref().err())))
                     }
                     // This resets the HTTP/2 stream.
                     Chunk::Cut(status) => {
@@ -151,43 +151,5 @@ impl http_body::Body for Body {
             Kind::Message(_) | Kind::Success | Kind::Stream(_) => SizeHint::default(),
             Kind::Http(body) => body.size_hint(),
         }
-    }
-}
-
-/// Returns the trailers for the result of a call.
-fn trailers(ended: &Result<(), Status>) -> HeaderMap {
-    let Err(status) = ended else { return success() };
-    let mut trailers = HeaderMap::with_capacity(2);
-    if status.add_header(&mut trailers).is_err() {
-        // The text is not valid in a header, but the code is.
-        trailers.insert(HeaderName::from_static("grpc-status"), HeaderValue::from(status.code() as i32));
-    }
-    trailers
-}
-
-fn success() -> HeaderMap {
-    let mut trailers = HeaderMap::with_capacity(1);
-    trailers.insert(HeaderName::from_static("grpc-status"), HeaderValue::from_static("0"));
-    trailers
-}
-
-#[cfg(test)]
-mod tests {
-    use tonic::Code;
-
-    use super::*;
-
-    #[test]
-    fn trailers_keep_code_and_text() {
-        for text in
-            ["", "etcdserver: no leader", "two\nlines, \"quoted\", 100 %", "caf\u{e9} \u{4f60} \0\x7f"]
-        {
-            for code in [Code::Unavailable, Code::ResourceExhausted, Code::Internal] {
-                let found =
-                    Status::from_header_map(&trailers(&Err(Status::new(code, text)))).expect("a status");
-                assert_eq!((found.code(), found.message()), (code, text));
-            }
-        }
-        assert_eq!(trailers(&Ok(())), success());
     }
 }

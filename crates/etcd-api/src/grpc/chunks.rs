@@ -11,7 +11,6 @@ use tokio_util::sync::CancellationToken;
 use tonic::Status;
 
 use super::Body;
-use super::unary::with_content_type;
 
 /// A part of a response.
 #[derive(Debug)]
@@ -39,6 +38,6 @@ pub(crate) trait ChunkSource: Send + 'static {
     where
         Self: Sized,
     {
-        with_content_type(Body::stream(Box::new(self)))
+        etcd_grpc::response(Body::stream(Box::new(self)))
     }
 }

@@ -12,7 +12,7 @@ use http::Response;
 use super::started_call::StartedCall;
 use super::stream::{Sink, produce};
 use super::unary::{IntoReply, Unary, refuse};
-use super::{Body, Call, Shared, message};
+use super::{Body, Call, Shared};
 use crate::metrics::Handled;
 use crate::replica::ExclusivePermit;
 use crate::{Deferred, Error};
@@ -40,7 +40,7 @@ impl DeferredCall {
         let (has_changed, needs_turn) = (deferred.has_changed(), deferred.needs_turn());
         let make = move |sink: &Sink, turn| {
             let response = deferred.make(&|| sink.is_wanted(), turn)?;
-            let frame = run_cpu_bound(|| message::encode(&response))
+            let frame = run_cpu_bound(|| etcd_grpc::encode(&response))
                 .map_err(|status| Error::Unknown(status.message().into()))?;
             Ok((frame, U::count(&response)))
         };

@@ -1,56 +1,12 @@
-//! gRPC frames: a byte with flags, the length of the message in four bytes (big endian), and the message.
+//! The message of a unary request.
 
-use bytes::{BufMut as _, Bytes, BytesMut};
-use etcd_proto::prost::Message;
+use bytes::{Bytes, BytesMut};
+use etcd_grpc::{PREFIX, message_size, too_large};
 use http_body::Body as _;
 use tonic::Status;
 
 use crate::body::RequestBody;
 use crate::limits::{SMALL, next_data};
-
-/// The size of the flags and the length.
-pub(crate) const PREFIX: usize = 5;
-/// The maximum size of a message that grpc-go sends.
-pub(crate) const SEND_LIMIT: usize = i32::MAX as usize;
-
-/// Encodes a message with its frame.
-///
-/// # Errors
-/// `ResourceExhausted` if the message is larger than 2 GiB - 1.
-pub(crate) fn encode<M: Message>(message: &M) -> Result<Bytes, Status> {
-    let mut frame = BytesMut::new();
-    encode_into(message, &mut frame)?;
-    Ok(frame.freeze())
-}
-
-/// Appends a message with its frame.
-///
-/// # Errors
-/// The errors of [`encode`].
-pub(crate) fn encode_into<M: Message>(message: &M, out: &mut BytesMut) -> Result<(), Status> {
-    let size = message.encoded_len();
-    let Some(length) = u32::try_from(size).ok().filter(|_| size <= SEND_LIMIT) else {
-        return Err(Status::resource_exhausted(format!(
-            "grpc: trying to send message larger than max ({size} vs. {SEND_LIMIT})"
-        )));
-    };
-    out.reserve(PREFIX + size);
-    let before = out.len();
-    out.put_u8(0);
-    out.put_u32(length);
-    // `encode` would calculate the length of each nested message again.
-    message.encode_raw(out);
-    debug_assert_eq!(out.len() - before, PREFIX + size, "prost tells the exact size");
-    Ok(())
-}
-
-/// Decodes a request without its frame.
-///
-/// # Errors
-/// `Internal`, with the text of grpc-go.
-pub(crate) fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
-    M::decode(bytes).map_err(|error| Status::internal(format!("grpc: error unmarshalling request: {error}")))
-}
 
 /// Reads the only message of a request.
 ///
@@ -129,7 +85,7 @@ impl MessageReader {
         if self.need.is_none()
             && let Some(prefix) = self.bytes().first_chunk::<PREFIX>()
         {
-            self.need = Some(PREFIX + size_in(*prefix, self.limit)?);
+            self.need = Some(PREFIX + message_size(*prefix, self.limit)?);
         }
         if self.need.is_some_and(|need| self.size() > need) {
             return Err(Status::internal("grpc: a unary request carries more than one message"));
@@ -144,22 +100,6 @@ impl MessageReader {
     fn is_complete(&self) -> bool {
         self.need == Some(self.size())
     }
-}
-
-pub(super) fn size_in(prefix: [u8; PREFIX], limit: usize) -> Result<usize, Status> {
-    let [flag, length @ ..] = prefix;
-    match flag {
-        0 => {}
-        1 => return Err(Status::unimplemented("grpc: no decompressor is installed")),
-        _ => return Err(Status::internal(format!("grpc: received unexpected payload format {flag}"))),
-    }
-    let size = u32::from_be_bytes(length) as usize;
-    if size > limit { Err(too_large(size, limit)) } else { Ok(size) }
-}
-
-/// Clients search for this text, which is the same as in grpc-go.
-fn too_large(size: usize, limit: usize) -> Status {
-    Status::resource_exhausted(format!("grpc: received message larger than max ({size} vs. {limit})"))
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 use bytes::{Bytes, BytesMut};
 use tonic::Status;
 
-use super::message::{PREFIX, size_in};
 use crate::body::RequestBody;
 use crate::limits::LimitedStreamReader;
 
@@ -31,7 +30,7 @@ impl Messages {
     /// compressed, and `Internal` if the data is not a message.
     pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
-            if let Some(message) = self.take()? {
+            if let Some(message) = etcd_grpc::take_message(&mut self.rest, self.limit)? {
                 return Ok(Some(message));
             }
             match self.gate.next(&mut self.body, self.rest.len()).await? {
@@ -40,15 +39,6 @@ impl Messages {
                 None => return Err(Status::internal("grpc: the request ends inside a message")),
             }
         }
-    }
-
-    fn take(&mut self) -> Result<Option<Bytes>, Status> {
-        let Some(prefix) = self.rest.first_chunk::<PREFIX>() else { return Ok(None) };
-        let size = size_in(*prefix, self.limit)?;
-        if self.rest.len() < PREFIX + size {
-            return Ok(None);
-        }
-        Ok(Some(self.rest.split_to(PREFIX + size).freeze().slice(PREFIX..)))
     }
 }
 

@@ -6,7 +6,7 @@ use tokio::sync::mpsc;
 use tonic::Status;
 
 use super::stream::{QUEUE, QueuedChunks};
-use super::{Body, Chunk, ChunkSource as _, message};
+use super::{Body, Chunk, ChunkSource as _};
 use crate::Error;
 use crate::limits::OpenStream;
 use crate::metrics::{Count as _, Ongoing};
@@ -32,7 +32,7 @@ impl ResponseSender {
     /// # Errors
     /// If the client has disconnected, or if its user has too many unread messages.
     pub(crate) async fn send(&self, message: &impl Message) -> Result<(), Error> {
-        let frame = message::encode(message).map_err(|status| Error::Unknown(status.message().into()))?;
+        let frame = etcd_grpc::encode(message).map_err(|status| Error::Unknown(status.message().into()))?;
         let (size, frame) = (frame.len(), self.stream.count(frame)?);
         self.queue.send(Chunk::Bytes(frame)).await.map_err(|_| Error::Canceled)?;
         self.ongoing.sent(1, size);

@@ -20,7 +20,7 @@ use tonic::{Code, Status};
 
 use super::Call;
 use super::unary::{receive, refuse};
-use super::{Body, Chunk, ChunkSource, message};
+use super::{Body, Chunk, ChunkSource};
 use crate::Error;
 use crate::body::RequestBody;
 #[cfg(test)]
@@ -120,7 +120,7 @@ impl Sink {
     /// If the client has disconnected, does not read, or has set a deadline that has passed. After that, nothing can
     /// be sent.
     pub(crate) fn send(&self, message: &impl Message) -> Result<(), Error> {
-        let frame = message::encode(message).map_err(|status| Error::Unknown(status.message().into()))?;
+        let frame = etcd_grpc::encode(message).map_err(|status| Error::Unknown(status.message().into()))?;
         self.send_frame(frame)
     }
 

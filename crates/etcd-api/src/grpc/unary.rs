@@ -9,14 +9,14 @@ use bytes::Bytes;
 use etcd_http::Share;
 use etcd_proto::prost::Message;
 use futures_util::FutureExt as _;
-use http::{HeaderMap, HeaderValue, Response, header};
+use http::{HeaderMap, Response};
 use tokio::time::error::Elapsed;
 use tonic::{Code, Status};
 
 use super::deferred::{DeferredCall, handle_deferred};
 use super::rest::receive_rest;
 use super::started_call::StartedCall;
-use super::{Body, Call, MessageReader, deadline, message};
+use super::{Body, Call, MessageReader};
 use crate::body::RequestBody;
 use crate::metrics::{Count, Handled};
 use crate::{Access, Error, Reply, RequestTimings};
@@ -164,7 +164,7 @@ pub(crate) async fn receive<M: Message + Default>(
     rules: impl Fn(&M) -> (bool, Access),
 ) -> Result<Received<M>, Status> {
     refuse_compressed(headers)?;
-    let timeout = deadline::timeout(headers)?;
+    let timeout = etcd_grpc::timeout(headers)?;
     let mut message = MessageReader::new(call.options.receive_limit());
     let share = match message.fill(body, FRAME).now_or_never() {
         Some(Err(status)) => return Err(status),
@@ -180,7 +180,7 @@ pub(crate) async fn receive<M: Message + Default>(
     let bytes = message.finish()?;
     call.metrics.rpcs().received(call.rpc, bytes.len());
     let size = bytes.len();
-    let request = message::decode(bytes)?;
+    let request = etcd_grpc::decode(bytes)?;
     let (for_learner, access) = rules(&request);
     call.admit(headers, for_learner)?;
     if matches!(access, Access::User | Access::Admin) {
@@ -216,7 +216,7 @@ pub(crate) async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCal
     };
     match response {
         Reply::Ready(response) => {
-            let frame = message::encode(&response)?;
+            let frame = etcd_grpc::encode(&response)?;
             begun.record(call.shared(), Ok((frame.len(), U::count(&response))));
             Ok(Done::Frame(frame))
         }
@@ -260,17 +260,11 @@ fn refuse_compressed(headers: &HeaderMap) -> Result<(), Status> {
 fn finish(mut handled: Handled<'_>, frame: Bytes) -> Response<Body> {
     handled.sent(frame.len());
     handled.done(Code::Ok);
-    with_content_type(Body::message(frame))
+    etcd_grpc::response(Body::message(frame))
 }
 
 /// Returns the response of a call that has failed before its first message, and counts it.
 pub(crate) fn refuse(mut call: impl Count, status: Status) -> Response<Body> {
     call.done(status.code());
     status.into_http()
-}
-
-pub(super) fn with_content_type(body: Body) -> Response<Body> {
-    let mut response = Response::new(body);
-    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    response
 }

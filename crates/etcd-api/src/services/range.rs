@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use etcd_failpoints::{Failpoint, reach};
+use etcd_grpc::{PREFIX, SEND_LIMIT, prefix};
 use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
 use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse, RangeStreamResponse, ResponseHeader};
 use etcd_proto::prost::Message as _;
@@ -40,12 +41,6 @@ const MESSAGE_BYTES: usize = 512 << 10;
 
 /// The reserved space before the pairs, for fields that are only known at the end.
 const HEAD_ROOM: usize = 64;
-
-/// The size of gRPC's flags and length.
-const PREFIX: usize = 5;
-
-/// The maximum size of a message that grpc-go sends.
-const SEND_LIMIT: u64 = i32::MAX as u64;
 
 /// Field numbers of `RangeResponse` and of `RangeStreamResponse`.
 mod field {
@@ -347,9 +342,8 @@ impl Pairs {
         encode_key(field::RANGE_RESPONSE, WireType::LengthDelimited, &mut field);
         encode_varint(inner as u64, &mut field);
         let mut head = BytesMut::with_capacity(32);
-        head.put_u8(0);
         // A message has at most a few megabytes.
-        head.put_u32((field.len() + inner) as u32);
+        head.put_slice(&prefix((field.len() + inner) as u32));
         head.extend_from_slice(&field);
         self.into_part_after(&head)
     }
@@ -426,12 +420,11 @@ impl Ends {
             encode_varint(tail.count.cast_unsigned(), &mut rest);
         }
         let size = fields.len() as u64 + pairs + rest.len() as u64;
-        if size > SEND_LIMIT {
-            return Err(Error::ResponseTooLarge { size, limit: SEND_LIMIT });
+        if size > SEND_LIMIT as u64 {
+            return Err(Error::ResponseTooLarge { size, limit: SEND_LIMIT as u64 });
         }
         let mut head = BytesMut::with_capacity(PREFIX + fields.len());
-        head.put_u8(0);
-        head.put_u32(size as u32);
+        head.put_slice(&prefix(size as u32));
         head.extend_from_slice(&fields);
         debug_assert!(head.len() <= HEAD_ROOM, "a header has four numbers");
         Ok(Self { head: head.freeze(), tail: rest.freeze(), size: PREFIX + size as usize })

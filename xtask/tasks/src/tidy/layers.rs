@@ -13,6 +13,7 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (0, "etcd-auth", &[]),
     (0, "etcd-v2store", &[]),
     (0, "etcd-bolt", &[]),
+    (0, "etcd-grpc", &[]),
     (0, "etcd-metrics", &[]),
     (0, "etcd-cli", &[]),
     (0, "etcd-failpoints", &[]),
@@ -50,7 +51,11 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
         ],
     ),
     (4, "etcd-snapshot", &["etcd-proto", "etcd-membership", "etcd-bolt", "etcd-storage", "etcd-apply"]),
-    (4, "etcd-api", &["etcd-proto", "etcd-membership", "etcd-metrics", "etcd-http", "etcd-watch"]),
+    (
+        4,
+        "etcd-api",
+        &["etcd-proto", "etcd-membership", "etcd-grpc", "etcd-metrics", "etcd-http", "etcd-watch"],
+    ),
     (
         5,
         "etcd-convert",

@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use bytes::{Bytes, BytesMut};
+use etcd_grpc::encode;
 use etcd_proto::etcdserverpb::PutRequest;
 use etcd_proto::prost::Message as _;
 use http_body::Frame;
@@ -13,7 +14,7 @@ use proptest::prelude::any;
 use proptest::{collection, prop_assert_eq, proptest};
 use tonic::{Code, Status};
 
-use super::{MessageReader, encode};
+use super::MessageReader;
 use crate::body::RequestBody;
 
 /// A body that consists of these pieces.

@@ -3,6 +3,7 @@
 use std::task::{Context, Poll, ready};
 
 use bytes::BytesMut;
+use etcd_grpc::{decode, encode_into};
 use etcd_proto::etcdserverpb::{LeaseKeepAliveRequest, LeaseKeepAliveResponse};
 use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
@@ -15,7 +16,7 @@ use tracing::warn;
 
 use crate::Error;
 use crate::body::RequestBody;
-use crate::grpc::{Body, Call, Chunk, ChunkSource, Messages, decode, encode_into, refuse};
+use crate::grpc::{Body, Call, Chunk, ChunkSource, Messages, refuse};
 use crate::limits::SMALL;
 use crate::metrics::{Count as _, Metrics, Ongoing};
 use crate::rpc::Rpc;

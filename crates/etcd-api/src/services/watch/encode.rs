@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
+use etcd_grpc::{PREFIX, SEND_LIMIT, encode_into, prefix};
 use etcd_proto::etcdserverpb::{ResponseHeader, WatchResponse};
 use etcd_proto::prost::encoding;
 use etcd_watch::{ALL_WATCHERS, Event, Events, Response};
@@ -12,7 +13,6 @@ use tonic::Status;
 
 use super::Session;
 use super::fragment::split;
-use crate::grpc::{MESSAGE_LIMIT, PREFIX, encode_into};
 
 /// Field numbers of `etcdserverpb.WatchResponse`.
 const HEADER: u32 = 1;
@@ -98,11 +98,10 @@ impl<'a> Encoder<'a> {
         let size = self.fixed_size(events.id)
             + if has_more { FLAG_BYTES } else { 0 }
             + part.iter().map(|event| self.field_of(event, events).len()).sum::<usize>();
-        let length = u32::try_from(size).ok().filter(|_| size <= MESSAGE_LIMIT);
+        let length = u32::try_from(size).ok().filter(|_| size <= SEND_LIMIT);
         let length = length.ok_or_else(|| Status::resource_exhausted("a watch response is too large"))?;
         out.reserve(PREFIX + size);
-        out.put_u8(0);
-        out.put_u32(length);
+        out.put_slice(&prefix(length));
         out.put_slice(&self.field);
         if events.id != 0 {
             encoding::int64::encode(WATCH_ID, &events.id, out);

@@ -7,6 +7,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Instant;
 
 use bytes::{Bytes, BytesMut};
+use etcd_grpc::decode;
 use etcd_http::{StreamWaker, wait_for_capacity};
 use etcd_watch::Response as Watched;
 use http::{HeaderMap, Response};
@@ -17,7 +18,7 @@ use tracing::warn;
 use super::Session;
 use super::encode::Encoder;
 use crate::body::RequestBody;
-use crate::grpc::{Body, Call, Chunk, ChunkSource, Messages, decode, refuse};
+use crate::grpc::{Body, Call, Chunk, ChunkSource, Messages, refuse};
 use crate::metrics::{Count as _, Ongoing};
 use crate::rpc::Rpc;
 

@@ -9,7 +9,7 @@ use tonic::Status;
 ///
 /// # Errors
 /// `Internal` if the value is not a number of up to eight digits with a unit.
-pub(crate) fn timeout(headers: &HeaderMap) -> Result<Option<Duration>, Status> {
+pub fn timeout(headers: &HeaderMap) -> Result<Option<Duration>, Status> {
     let Some(value) = headers.get("grpc-timeout") else { return Ok(None) };
     match parse(value.as_bytes()) {
         Some(timeout) => Ok(Some(timeout)),
