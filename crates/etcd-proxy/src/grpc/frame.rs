@@ -4,19 +4,18 @@ use std::net::IpAddr;
 use std::time::Instant;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
+pub(super) use etcd_grpc::decode;
+use etcd_grpc::{PREFIX, error_in, message_size, prefix, trailers};
 use etcd_http::{FairLimit, Share};
 use etcd_proto::prost::Message;
 use futures_util::stream::{Stream, StreamExt as _, try_unfold, unfold};
-use http::{HeaderMap, HeaderValue, Response, header};
+use http::{HeaderMap, Response};
 use http_body::Frame;
 use http_body_util::{BodyExt as _, Full, StreamBody};
 use tokio::sync::mpsc;
-use tonic::{Code, Status};
+use tonic::Status;
 
 use super::{Body, BoxError};
-
-/// The flag for compression, and the length of the message.
-const PREFIX: usize = 5;
 
 /// Messages below this size do not count for the limit of all messages.
 const SMALL: usize = 64 << 10;
@@ -80,7 +79,7 @@ where
     pub(super) async fn next(&mut self) -> Result<Option<Bytes>, Status> {
         loop {
             if let Some(prefix) = self.rest.first_chunk::<PREFIX>() {
-                let size = size(*prefix, self.limit)?;
+                let size = message_size(*prefix, self.limit)?;
                 if !self.is_reserved {
                     self.share = None;
                     self.share = self.memory.reserve(size)?;
@@ -129,8 +128,7 @@ where
 
     /// Returns the error in the trailers, after [`Messages::next`] has returned `None`.
     pub(super) fn error(&self) -> Option<Status> {
-        let status = self.trailers.as_ref().and_then(Status::from_header_map);
-        status.filter(|status| status.code() != Code::Ok)
+        self.trailers.as_ref().and_then(error_in)
     }
 
     /// Returns all messages, and then the error in the trailers.
@@ -147,24 +145,10 @@ pub(super) fn lost(error: BoxError) -> Status {
     Status::unavailable(format!("error reading from server: {error}"))
 }
 
-/// Checks the prefix, and returns the size of the message.
-pub(super) fn size(prefix: [u8; PREFIX], limit: usize) -> Result<usize, Status> {
-    let [flag, length @ ..] = prefix;
-    let size = u32::from_be_bytes(length) as usize;
-    match flag {
-        0 if size <= limit => Ok(size),
-        0 => Err(Status::resource_exhausted(format!(
-            "grpc: received message larger than max ({size} vs. {limit})"
-        ))),
-        _ => Err(Status::unimplemented("grpc: no decompressor is installed")),
-    }
-}
-
 /// Returns an encoded message with its prefix.
 pub(super) fn frame(message: &[u8]) -> Bytes {
     let mut out = BytesMut::with_capacity(PREFIX + message.len());
-    out.put_u8(0);
-    out.put_u32(u32::try_from(message.len()).unwrap_or(u32::MAX));
+    out.put_slice(&prefix(u32::try_from(message.len()).unwrap_or(u32::MAX)));
     out.extend_from_slice(message);
     out.freeze()
 }
@@ -188,14 +172,6 @@ pub(super) fn encode(message: &impl Message) -> Bytes {
     message.encode_to_vec().into()
 }
 
-/// Decodes a message.
-///
-/// # Errors
-/// `Internal`, as in Go, if the bytes are not such a message.
-pub(super) fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
-    M::decode(bytes).map_err(|error| Status::internal(format!("grpc: error unmarshalling request: {error}")))
-}
-
 /// Returns a response with one message.
 pub(super) fn reply(message: Bytes) -> Response<Body> {
     reply_stream(futures_util::stream::iter([Ok(message)]))
@@ -209,28 +185,18 @@ pub(super) fn reply_stream(
         let mut messages = messages?;
         Some(match messages.next().await {
             Some(Ok(message)) => (Frame::data(frame(&message)), Some(messages)),
-            Some(Err(status)) => (Frame::trailers(trailers(&status)), None),
-            None => (Frame::trailers(trailers(&Status::ok(""))), None),
+            Some(Err(status)) => (Frame::trailers(trailers(Some(&status))), None),
+            None => (Frame::trailers(trailers(None)), None),
         })
     });
-    let mut response = Response::new(Body::new(StreamBody::new(frames.map(Ok::<_, Status>))));
-    response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    response
-}
-
-/// Returns the trailers for a status.
-pub(super) fn trailers(status: &Status) -> HeaderMap {
-    let mut trailers = HeaderMap::with_capacity(2);
-    if status.add_header(&mut trailers).is_err() {
-        // A header cannot carry the text. It can carry the code.
-        trailers.insert("grpc-status", HeaderValue::from(status.code() as i32));
-    }
-    trailers
+    etcd_grpc::response(Body::new(StreamBody::new(frames.map(Ok::<_, Status>))))
 }
 
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
+
+    use tonic::Code;
 
     use super::*;
 

@@ -4,11 +4,12 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use etcd_grpc::{PREFIX, message_size, trailers};
 use http_body::{Frame, SizeHint};
 use hyper::body::Incoming;
 
 use super::BoxError;
-use super::frame::{size, trailers};
+use super::frame::lost;
 
 /// The body of a member's response. It ends with an error if a message is larger than `--max-recv-bytes`.
 pub(super) struct Limited {
@@ -20,7 +21,7 @@ pub(super) struct Limited {
 /// The position in a stream of messages.
 struct Scan {
     limit: usize,
-    prefix: [u8; 5],
+    prefix: [u8; PREFIX],
     /// The number of bytes of the current prefix that were read.
     read: usize,
     /// The number of bytes that are left of the current message.
@@ -35,7 +36,7 @@ impl Limited {
 
 impl Scan {
     const fn new(limit: usize) -> Self {
-        Self { limit, prefix: [0; 5], read: 0, rest: 0 }
+        Self { limit, prefix: [0; PREFIX], read: 0, rest: 0 }
     }
 
     /// Reads the prefixes in the next bytes of the stream.
@@ -49,7 +50,7 @@ impl Scan {
             self.read += count;
             bytes = &bytes[count..];
             if self.read == self.prefix.len() {
-                self.rest = size(self.prefix, self.limit)?;
+                self.rest = message_size(self.prefix, self.limit)?;
                 self.read = 0;
             }
         }
@@ -72,7 +73,7 @@ impl http_body::Body for Limited {
             Some(Ok(frame)) => frame,
             Some(Err(error)) => {
                 self.has_ended = true;
-                return Poll::Ready(Some(Ok(Frame::trailers(trailers(&super::frame::lost(error.into()))))));
+                return Poll::Ready(Some(Ok(Frame::trailers(trailers(Some(&lost(error.into())))))));
             }
             None => return Poll::Ready(None),
         };
@@ -80,7 +81,7 @@ impl http_body::Body for Limited {
             && let Err(status) = self.scan.advance(data)
         {
             self.has_ended = true;
-            return Poll::Ready(Some(Ok(Frame::trailers(trailers(&status)))));
+            return Poll::Ready(Some(Ok(Frame::trailers(trailers(Some(&status))))));
         }
         Poll::Ready(Some(Ok(frame)))
     }

@@ -34,7 +34,16 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (
         2,
         "etcd-proxy",
-        &["etcd-proto", "etcd-metrics", "etcd-tls", "etcd-net", "etcd-cli", "etcd-http", "etcd-dns"],
+        &[
+            "etcd-proto",
+            "etcd-metrics",
+            "etcd-tls",
+            "etcd-net",
+            "etcd-cli",
+            "etcd-grpc",
+            "etcd-http",
+            "etcd-dns",
+        ],
     ),
     (3, "etcd-watch", &["etcd-proto", "etcd-mvcc"]),
     (
