@@ -11,6 +11,8 @@ use crate::{ConvertError, Kind, SEAL};
 pub struct Location {
     /// `--data-dir`
     pub root: PathBuf,
+    /// `<data-dir>/member`
+    pub member: PathBuf,
     /// `<data-dir>/member/wal`, or `--wal-dir`.
     pub wal: PathBuf,
     /// `<data-dir>/member/snap`
@@ -22,14 +24,26 @@ pub struct Location {
 impl Location {
     /// Returns the paths. Creates nothing.
     pub fn new(data_dir: &Path, wal_dir: Option<&Path>) -> Self {
-        let member = data_dir.join("member");
-        let snap = member.join("snap");
-        Self {
-            root: data_dir.to_owned(),
-            wal: wal_dir.map_or_else(|| member.join("wal"), Path::to_owned),
-            database: snap.join("db"),
-            snap,
-        }
+        Self::with_member(data_dir, "member", wal_dir.map(Path::to_owned))
+    }
+
+    /// Returns the paths of the member while `etcdutl` creates it. If only these exist, the server refuses to start.
+    #[must_use]
+    pub fn unfinished(&self) -> Self {
+        let wal =
+            self.has_wal_dir().then(|| self.wal.components().as_path().with_added_extension("unfinished"));
+        Self::with_member(&self.root, "member.unfinished", wal)
+    }
+
+    /// Returns whether the log is not at its usual path.
+    pub fn has_wal_dir(&self) -> bool {
+        self.wal != self.member.join("wal")
+    }
+
+    fn with_member(root: &Path, name: &str, wal: Option<PathBuf>) -> Self {
+        let member = root.join(name);
+        let (wal, snap) = (wal.unwrap_or_else(|| member.join("wal")), member.join("snap"));
+        Self { root: root.to_owned(), member, wal, database: snap.join("db"), snap }
     }
 
     /// Returns the server that the database belongs to. `None` if there is no database, or if it is of neither.
@@ -38,7 +52,7 @@ impl Location {
     /// If the file cannot be read, or if one of the directories is the original that a conversion has kept.
     pub fn kind(&self) -> Result<Option<Kind>, ConvertError> {
         // An original can be named as the WAL directory, renamed to `member`, or named as the data directory.
-        for wal in [&self.wal, &self.root.join("member/wal"), &self.root.join("wal")] {
+        for wal in [&self.wal, &self.member.join("wal"), &self.root.join("wal")] {
             let seal = wal.join(SEAL);
             if files::exists(&seal)? {
                 return Err(ConvertError::Outdated { seal });
@@ -65,5 +79,20 @@ impl Location {
     /// Returns the path of a `.snap` file of Go's etcd.
     pub(crate) fn snap_file(&self, term: u64, index: u64) -> PathBuf {
         self.snap.join(format!("{term:016x}-{index:016x}.snap"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_those_of_etcd() {
+        let usual = Location::new(Path::new("default.etcd"), None);
+        assert_eq!(usual.wal, Path::new("default.etcd/member/wal"));
+        assert_eq!(usual.database, Path::new("default.etcd/member/snap/db"));
+        assert_eq!(usual.unfinished().wal, Path::new("default.etcd/member.unfinished/wal"));
+        let separate = Location::new(Path::new("default.etcd"), Some(Path::new("/disk/log.1/")));
+        assert_eq!(separate.unfinished().wal, Path::new("/disk/log.1.unfinished"));
     }
 }

@@ -9,31 +9,21 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
-use etcd_convert::{DirectoryLock, Owner, sync_directory};
-
-/// The suffix of a temporary directory. If there is such a directory but no complete one, the server refuses
-/// to start.
-const UNFINISHED: &str = ".unfinished";
+use etcd_convert::{DirectoryLock, Location, Owner, sync_directory};
 
 /// A data directory that is locked for other `etcdutl` processes.
 pub(crate) struct DataDir {
-    root: PathBuf,
+    paths: Location,
     _lock: DirectoryLock,
 }
 
-/// The temporary directories of a new member.
+/// A new member in temporary directories.
 pub(crate) struct Staged {
-    member: StagedDir,
-    /// The WAL directory, if it is not in the directory of the member.
-    wal: Option<StagedDir>,
+    /// The temporary paths.
+    pub(crate) paths: Location,
+    target: Location,
     /// The user of the server.
     owner: Owner,
-}
-
-/// The final and the temporary name of a directory.
-struct StagedDir {
-    name: PathBuf,
-    unfinished: PathBuf,
 }
 
 impl DataDir {
@@ -42,8 +32,8 @@ impl DataDir {
     pub(crate) fn lock_empty(root: &Path) -> Result<Self> {
         let refused = || format!("data-dir \"{}\" not empty or could not be read", root.display());
         create(root)?;
-        let directory = Self { root: root.to_owned(), _lock: DirectoryLock::take(root)? };
-        let leftover = StagedDir::new(directory.member()).unfinished;
+        let directory = Self { paths: Location::new(root, None), _lock: DirectoryLock::take(root)? };
+        let leftover = directory.paths.unfinished().member;
         for entry in fs::read_dir(root).with_context(refused)? {
             let path = entry.with_context(refused)?.path();
             if path != leftover && path.file_name().is_none_or(|name| name != "lost+found") {
@@ -53,23 +43,14 @@ impl DataDir {
         Ok(directory)
     }
 
-    /// Returns the directory that contains the database and usually the log.
-    fn member(&self) -> PathBuf {
-        self.root.join("member")
-    }
-
     /// Creates the temporary directories for a new member. `wal_dir` is the WAL directory, if it is not in
     /// the directory of the member.
     pub(crate) fn stage(&self, wal_dir: Option<&Path>) -> Result<Staged> {
-        let member = StagedDir::new(self.member());
-        let wal = self.separate(wal_dir)?.map(StagedDir::new);
-        for dir in wal.iter().chain([&member]) {
-            remove(&dir.unfinished)?;
-        }
+        let target = Location::new(&self.paths.root, self.separate(wal_dir)?.as_deref());
         // A new member gets the owner of the data directory, which packages create for the server.
-        let owner = Owner::of(&self.root)?;
-        let staged = Staged { member, wal, owner };
-        create(&staged.snap())?;
+        let staged = Staged { paths: target.unfinished(), owner: Owner::of(&target.root)?, target };
+        staged.directories().try_for_each(|(temporary, _)| remove(temporary))?;
+        create(&staged.paths.snap)?;
         Ok(staged)
     }
 
@@ -77,9 +58,11 @@ impl DataDir {
     fn separate(&self, wal_dir: Option<&Path>) -> Result<Option<PathBuf>> {
         // The directories of a new member do not exist yet.
         let real = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path));
-        let member = real(&self.member())?;
+        let member = real(&self.paths.member)?;
         match wal_dir.map(real).transpose()? {
-            Some(wal) if wal == member.join("wal") => Ok(None),
+            Some(wal) if wal.strip_prefix(&member) == self.paths.wal.strip_prefix(&self.paths.member) => {
+                Ok(None)
+            }
             Some(wal) if wal.starts_with(&member) => {
                 bail!("move the WAL directory out of {} first", member.display())
             }
@@ -89,44 +72,27 @@ impl DataDir {
 }
 
 impl Staged {
-    /// Returns the directory for the database.
-    pub(crate) fn snap(&self) -> PathBuf {
-        self.member.unfinished.join("snap")
-    }
-
-    /// Returns the directory for the log.
-    pub(crate) fn wal(&self) -> PathBuf {
-        self.wal.as_ref().map_or_else(|| self.member.unfinished.join("wal"), |wal| wal.unfinished.clone())
-    }
-
     /// Renames the directories to their final names, which must not exist. The log comes first: if the
     /// database is missing, the server reports an error, but if the log is missing, it would start a new
     /// cluster.
     pub(crate) fn install(self) -> Result<()> {
-        for dir in self.synced()? {
-            fs::rename(&dir.unfinished, &dir.name).with_context(|| {
-                format!("cannot rename {} to {}", dir.unfinished.display(), dir.name.display())
-            })?;
-            sync_directory(parent(&dir.name))?;
+        for (temporary, _) in self.directories() {
+            self.owner.apply_to_directory(temporary)?;
+        }
+        sync_directory(&self.paths.snap)?;
+        sync_directory(&self.paths.member)?;
+        for (from, to) in self.directories() {
+            fs::rename(from, to)
+                .with_context(|| format!("cannot rename {} to {}", from.display(), to.display()))?;
+            sync_directory(parent(to))?;
         }
         Ok(())
     }
 
-    fn synced(self) -> Result<impl Iterator<Item = StagedDir>> {
-        for dir in self.wal.iter().chain([&self.member]) {
-            self.owner.apply_to_directory(&dir.unfinished)?;
-        }
-        for path in [self.snap(), self.member.unfinished.clone()] {
-            sync_directory(&path)?;
-        }
-        Ok(self.wal.into_iter().chain([self.member]))
-    }
-}
-
-impl StagedDir {
-    fn new(name: PathBuf) -> Self {
-        let unfinished = with_suffix(&name, UNFINISHED);
-        Self { name, unfinished }
+    /// Returns the temporary and the final name of each directory that is renamed.
+    fn directories(&self) -> impl Iterator<Item = (&PathBuf, &PathBuf)> {
+        let wal = self.target.has_wal_dir().then_some((&self.paths.wal, &self.target.wal));
+        wal.into_iter().chain([(&self.paths.member, &self.target.member)])
     }
 }
 
@@ -145,12 +111,6 @@ fn remove(path: &Path) -> Result<()> {
 
 fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or_else(|| Path::new("."))
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.components().as_path().as_os_str().to_owned();
-    name.push(suffix);
-    PathBuf::from(name)
 }
 
 #[cfg(test)]

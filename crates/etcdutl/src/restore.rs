@@ -53,7 +53,7 @@ pub(crate) fn restore(backup: Database, bump: u64, target: &Target<'_>) -> Resul
     if bump > 0 {
         bump_revision(&mut content, bump)?;
     }
-    content.write_database(&staged.snap().join("db"), index, Syncs::AtEnd)?;
+    content.write_database(&staged.paths.database, index, Syncs::AtEnd)?;
     staged.install()
 }
 
@@ -61,7 +61,7 @@ pub(crate) fn restore(backup: Database, bump: u64, target: &Target<'_>) -> Resul
 /// applied.
 fn write_log(staged: &Staged, cluster: &InitialCluster) -> Result<(u64, ConfState)> {
     let metadata = Metadata { node_id: cluster.local_id.get(), cluster_id: cluster.cluster_id.get() };
-    let mut wal = Wal::create(Arc::new(FsDisk), &staged.wal(), metadata, Options::default())?;
+    let mut wal = Wal::create(Arc::new(FsDisk), &staged.paths.wal, metadata, Options::default())?;
     let first =
         bootstrap(cluster.members.iter().map(|member| (member.id.get(), records::member(member).value)));
     let index = first.hard_state.commit;

@@ -222,11 +222,6 @@ impl Config {
         self.explicit.contains(flag)
     }
 
-    /// Returns the directory of the WAL: `--wal-dir`, or `member/wal` in the data directory.
-    pub fn wal_path(&self) -> PathBuf {
-        self.wal_dir.clone().unwrap_or_else(|| self.data_dir.join("member").join("wal"))
-    }
-
     /// Returns the election timeout in ticks. A tick is the time between two heartbeats.
     pub fn election_ticks(&self) -> usize {
         let ticks = self.election_timeout.as_millis() / self.heartbeat_interval.as_millis().max(1);

@@ -11,7 +11,6 @@ fn a_configuration_without_flags() {
     let (config, notices) = accept(&[], &[]);
     assert_eq!(config.name, "default");
     assert_eq!(config.data_dir, Path::new("default.etcd"));
-    assert_eq!(config.wal_path(), Path::new("default.etcd/member/wal"));
     assert_eq!(config.wal_dir, None);
     assert_eq!(config.snapshot_count, 10_000);
     assert_eq!(config.snapshot_catchup_entries, 5000);

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use etcd_config::{ClusterState, Config};
+use etcd_convert::Location;
 use etcd_membership::{Url, Urls, UrlsMap};
 use etcd_replica::Quota;
 
@@ -92,7 +93,7 @@ fn disks(config: &Config, disk: &MeasuredDisk, add: &mut impl FnMut(String, &str
         add(
             format!(
                 "the disk of {} is slow: one sync in ten took more than {} ms",
-                config.wal_path().display(),
+                Location::new(&config.data_dir, config.wal_dir.as_deref()).wal.display(),
                 time.as_millis()
             ),
             "use an SSD that is not shared with busy programs; each write waits for a sync",

@@ -104,7 +104,7 @@ fn failure(settings: &Settings, source: ConvertError) -> StartError {
 
 fn way_back(location: &Location) -> String {
     let command = format!("etcdutl convert --to=go --data-dir={}", location.root.display());
-    if location.wal == Location::new(&location.root, None).wal {
+    if !location.has_wal_dir() {
         return command;
     }
     format!("{command} --wal-dir={}", location.wal.display())

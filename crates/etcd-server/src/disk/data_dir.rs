@@ -80,9 +80,9 @@ impl DataDir {
 
     /// Returns an error if `etcdutl` has started to restore a member, but has not finished.
     fn check_unfinished(&self) -> Result<(), DataDirError> {
-        let path = self.root.join("member.unfinished");
+        let path = self.unfinished().member;
         let exists = |path: &Path| path.try_exists().map_err(|source| unusable(path, source));
-        if exists(&path)? && !exists(&self.root.join("member"))? {
+        if exists(&path)? && !exists(&self.member)? {
             return Err(DataDirError::Unfinished { path });
         }
         Ok(())

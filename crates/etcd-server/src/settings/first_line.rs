@@ -4,6 +4,7 @@ use etcd_config::help::Versions;
 use etcd_config::{Config, show_duration};
 use tracing::info;
 
+use crate::disk::data_dir::DataDir;
 use crate::disk::log;
 use crate::process;
 
@@ -13,6 +14,7 @@ use crate::process;
 /// etcd `server/embed/etcd.go` `print`.
 pub fn log_settings(config: &Config, versions: Versions<'_>) {
     let discovery = &config.discovery;
+    let paths = DataDir::locate(&config.data_dir, config.wal_dir.as_deref());
     let urls = |urls: &etcd_membership::Urls| urls.to_strings().join(",");
     info!(
         etcd_version = versions.etcd,
@@ -20,10 +22,10 @@ pub fn log_settings(config: &Config, versions: Versions<'_>) {
         git_sha = versions.commit,
         rust_version = versions.compiler,
         max_cpu_set = process::cores(),
-        member_initialized = log::exists(&config.wal_path()).unwrap_or(false),
+        member_initialized = log::exists(&paths.wal).unwrap_or(false),
         name = config.name,
         data_dir = %config.data_dir.display(),
-        wal_dir = %config.wal_path().display(),
+        wal_dir = %paths.wal.display(),
         force_new_cluster = config.force_new_cluster,
         heartbeat_interval = show_duration(config.heartbeat_interval),
         election_timeout = show_duration(config.election_timeout),

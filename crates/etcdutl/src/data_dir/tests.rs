@@ -5,9 +5,9 @@ use super::*;
 /// Creates a member with a file that contains `text`.
 fn staged(data_dir: &DataDir, wal_dir: Option<&Path>, text: &str) -> Staged {
     let staged = data_dir.stage(wal_dir).unwrap();
-    fs::write(staged.snap().join("db"), text).unwrap();
-    create(&staged.wal()).unwrap();
-    fs::write(staged.wal().join("log"), text).unwrap();
+    fs::write(&staged.paths.database, text).unwrap();
+    create(&staged.paths.wal).unwrap();
+    fs::write(staged.paths.wal.join("log"), text).unwrap();
     staged
 }
 
