@@ -4,6 +4,8 @@
 //! [`Database`] reads a file in key order. [`Layout`] writes a complete file sequentially and knows its size
 //! in advance, so the file can be the body of a response. This crate cannot change an existing file.
 //!
+//! `bbolt-rs` is a whole database engine. It builds a file with transactions, and cannot write one to a socket.
+//!
 //! # Format
 //! A file consists of pages. Page `n` begins at offset `n × page size`. All numbers are little-endian.
 //! ```text

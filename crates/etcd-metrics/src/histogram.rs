@@ -1,4 +1,6 @@
 //! Histograms of durations, without a lock.
+//!
+//! The histogram of `prometheus-client` locks a mutex for each value, and the threads of all connections would share it.
 
 use std::fmt;
 use std::sync::Arc;

@@ -2,7 +2,6 @@
 
 use std::net::{Ipv4Addr, UdpSocket};
 
-use rustix::mm::{MlockAllFlags, mlockall};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tracing::{info, warn};
 
@@ -43,9 +42,18 @@ pub(crate) fn client_descriptors() -> Result<usize, DescriptorLimit> {
 ///
 /// # Errors
 /// If the system refuses it, usually because of its limit of locked memory.
+#[cfg(target_os = "linux")]
 pub(crate) fn lock_memory() -> Result<(), MemoryLock> {
+    use rustix::mm::{MlockAllFlags, mlockall};
+
     mlockall(MlockAllFlags::CURRENT | MlockAllFlags::FUTURE | MlockAllFlags::ONFAULT)
         .map_err(|error| MemoryLock(error.into()))
+}
+
+/// Returns an error, because only Linux can lock pages when they are first used.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn lock_memory() -> Result<(), MemoryLock> {
+    Err(MemoryLock(std::io::ErrorKind::Unsupported.into()))
 }
 
 /// The memory cannot be locked, as `--memory-mlock` requires.

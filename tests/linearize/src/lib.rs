@@ -10,6 +10,9 @@
 //! There is no clock, no random number and no I/O. The order in which the methods of a recorder are called is
 //! the order in time. So call `call` before the operation begins, and `complete` after it has ended.
 //!
+//! Porcupine, the checker that etcd uses, needs a Go toolchain. `lincheck` runs threads under `loom`, and is not made for the
+//! histories of real processes.
+//!
 //! ```
 //! use etcd_linearize::{Model, Recorder, Verdict, check};
 //!

@@ -1,5 +1,8 @@
 //! Restricts plain HTTP requests to allowed web pages (`--cors`) and host names (`--host-whitelist`).
 //!
+//! The CORS layer of `tower-http` sends the allowed methods and headers only for preflight requests; etcd sends them with all
+//! responses. It also checks neither host names nor WebSockets.
+//!
 //! Source: etcd `server/embed/serve.go`, `accessController`.
 
 use std::collections::HashSet;

@@ -1,9 +1,10 @@
 //! Replaces each `:authority` that the HTTP/2 library would refuse.
 //!
 //! The gRPC server of Go accepts any text there, and clients send whatever names their target: a URL (etcdctl 3.4),
-//! `#initially=[http://127.0.0.1:2379]` (kube-apiserver 1.23), a list of addresses or an escaped path (grpcio). Our
-//! library resets the stream unless the `http` crate parses the text. So this layer reads all header blocks before
-//! the library does, and replaces such a value by `-`. That is no host name, so it matches no host whitelist.
+//! `#initially=[http://127.0.0.1:2379]` (kube-apiserver 1.23), a list of addresses or an escaped path (grpcio). hyper's
+//! `h2` resets the stream unless the `http` crate parses the text. It has no option for this, and its HPACK code is private. So
+//! this layer reads all header blocks before `h2` does, and replaces such a value by `-`. That is no host name, so it
+//! matches no host whitelist.
 //!
 //! Bytes are only copied if a block is changed, or if a read ends within it.
 

@@ -117,6 +117,7 @@ impl Drop for LoadGuard {
     }
 }
 
+#[cfg(target_os = "linux")]
 #[cfg(test)]
 mod tests {
     use rustix::process::getpriority_process;

@@ -3,6 +3,8 @@
 //! Names and rules are those of lumberjack, which Go's etcd uses. When `etcd.log` is full, it is renamed to
 //! `etcd-2026-01-31T23-59-59.999.log` (in UTC). Optionally, it is compressed to `….log.gz`. The oldest files are
 //! removed.
+//!
+//! `file-rotate` appends the time after the extension, so it would not find the files that Go's etcd has left.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
