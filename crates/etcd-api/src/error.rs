@@ -165,7 +165,7 @@ table! {
     AuthOldRevision, InvalidArgument, "etcdserver: revision of auth store is old";
     /// The member does not know a leader.
     NoLeader, Unavailable, "etcdserver: no leader";
-    /// Only the leader can answer this request.
+    /// Only the leader can handle this request.
     NotLeader, FailedPrecondition, "etcdserver: not leader";
     /// The leader changed while the request waited.
     LeaderChanged, Unavailable, "etcdserver: leader changed";
@@ -185,7 +185,7 @@ table! {
     Unhealthy, Unavailable, "etcdserver: unhealthy cluster";
     /// The data of the members differs.
     Corrupt, DataLoss, "etcdserver: corrupt cluster";
-    /// Learners do not answer this request.
+    /// Learners do not handle this request.
     NotSupportedForLearner, FailedPrecondition, "etcdserver: rpc not supported for learner";
     /// The leadership cannot be transferred to this member.
     BadLeaderTransferee, FailedPrecondition, "etcdserver: bad leader transferee";

@@ -18,7 +18,7 @@ pub fn gateway_request(data: &[u8]) {
 /// Encodes the bytes of a response as JSON. The first byte selects the method.
 pub fn gateway_response(data: &[u8]) {
     if let Some((number, wire)) = data.split_first() {
-        crate::gateway::fuzz::handle(usize::from(*number), wire);
+        crate::gateway::fuzz::response(usize::from(*number), wire);
     }
 }
 

@@ -74,7 +74,7 @@ pub(crate) fn is_gateway_path(path: &str) -> bool {
     path.starts_with("/v3/") || path.starts_with("/v3beta/")
 }
 
-/// Answers a request with such a path, also as a WebSocket if the call answers with a stream.
+/// Handles a request with such a path, also as a WebSocket if the response is a stream.
 pub(crate) async fn handle(
     api: impl Backend,
     request: Request<RequestBody>,
@@ -146,7 +146,7 @@ async fn discard(body: RequestBody) {
     let _too_large_or_slow = tokio::time::timeout(TIMEOUT, read).await;
 }
 
-/// A request that is being answered.
+/// A request that is being handled.
 struct Gateway<B> {
     api: B,
     method: &'static Method,

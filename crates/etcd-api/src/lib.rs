@@ -1,6 +1,6 @@
 //! The API for clients: etcd's v3 gRPC services, health, version and metrics, on one port.
 //!
-//! [`Api`] answers requests with a [`Replica`]. It validates each request, and checks the rules for all calls
+//! [`Api`] handles requests with a [`Replica`]. It validates each request, and checks the rules for all calls
 //! (learner, leader, client version, size, deadline). Then it calls the replica, fills the response header, and
 //! converts an [`Error`] into the code and text that clients expect. `etcd_http::serve` accepts the connections. gRPC
 //! (HTTP/2) and HTTP/1.1 use the same listener.

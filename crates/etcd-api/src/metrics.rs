@@ -120,7 +120,7 @@ impl Metrics {
         &self.rpcs
     }
 
-    /// Converts the counter of a call that does not end with the function that answers it.
+    /// Converts the counter of a call that does not end with the function that handles it.
     pub(crate) fn outlive(&self, handled: Handled<'_>) -> Ongoing {
         handled.outlive(Arc::clone(&self.rpcs))
     }
@@ -133,7 +133,7 @@ impl Metrics {
         &self.watches
     }
 
-    /// Counts the start of a call that does not end with the function that answers it.
+    /// Counts the start of a call that does not end with the function that handles it.
     pub(crate) fn ongoing(&self, rpc: Rpc) -> Ongoing {
         Ongoing::start(Arc::clone(&self.rpcs), rpc)
     }
@@ -156,7 +156,7 @@ impl Metrics {
         self.pages.get_or_create(&[("code", code)]).inc();
     }
 
-    /// Counts a stream that ended because of an error while this member received a request or sent an answer. `api`
+    /// Counts a stream that ended because of an error while this member received a request or sent a response. `api`
     /// is etcd's name for the call.
     pub(crate) fn count_stream_failure(&self, action: &'static str, api: &'static str) {
         self.stream_failures.get_or_create(&[("Type", action), ("API", api)]).inc();

@@ -186,8 +186,6 @@ pub struct ReplicaStatus {
     pub quota: i64,
     /// The target version of the current downgrade. `None` if there is no downgrade.
     pub downgrade_target: Option<String>,
-    /// Problems of the member, except a missing leader and alarms.
-    pub errors: Vec<String>,
 }
 
 /// A hash of the key space. It is the same on all members with the same data.

@@ -48,13 +48,14 @@ pub(crate) struct Connection<S> {
     pub(crate) remote: Remote,
     pub(crate) slot: Slot,
     pub(crate) port: Arc<Port<S>>,
-    pub(crate) unread: Arc<Backpressure>,
+    pub(crate) backpressure: Arc<Backpressure>,
 }
 
 impl<S: Service> Connection<S> {
     /// Serves the connection on the current runtime, until it ends or another connection takes its slot.
     pub(crate) async fn run(self) {
-        let (remote, unread, slot) = (self.remote, Arc::clone(&self.unread), self.slot.shared_slot());
+        let (remote, backpressure, slot) =
+            (self.remote, Arc::clone(&self.backpressure), self.slot.shared_slot());
         let taken = async {
             match slot {
                 None => std::future::pending().await,
@@ -65,7 +66,7 @@ impl<S: Service> Connection<S> {
             biased;
             ended = self.serve() => ended,
             () = taken => Err("another connection has taken its slot".into()),
-            () = unread.ended() => Err("the client does not read, and the limit of unread responses is reached".into()),
+            () = backpressure.ended() => Err("the client does not read, and the limit of unread responses is reached".into()),
         };
         if let Err(error) = ended {
             debug!(%remote, error = &*error, "connection ended early");
@@ -90,7 +91,7 @@ impl<S: Service> Connection<S> {
         let stream = Layered::new(stream, YieldingWriter::default());
         let shared_slot = self.slot.shared_slot();
         let Some(http2) = &port.options.http2 else {
-            port.finish(port.http1(client, stream, shared_slot, self.unread)).await?;
+            port.finish(port.http1(client, stream, shared_slot, self.backpressure)).await?;
             return port.finish_upgrades(&upgrades).await;
         };
         let detected = Box::pin(timeout(port.options.header_timeout, detect(stream)));
@@ -98,10 +99,12 @@ impl<S: Service> Connection<S> {
         let (protocol, stream) = detected.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
         match protocol {
             Protocol::Http1 => {
-                port.finish(port.http1(client, stream, shared_slot, self.unread)).await?;
+                port.finish(port.http1(client, stream, shared_slot, self.backpressure)).await?;
                 port.finish_upgrades(&upgrades).await
             }
-            Protocol::Http2 => port.finish(port.http2(client, stream, shared_slot, self.unread, http2)).await,
+            Protocol::Http2 => {
+                port.finish(port.http2(client, stream, shared_slot, self.backpressure, http2)).await
+            }
         }
     }
 }

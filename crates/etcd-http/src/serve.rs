@@ -45,10 +45,15 @@ pub async fn serve<S: Service>(
     while let Some((socket, remote, slot)) = next(&listener, &slots, &drain).await {
         match Detached::new(socket, port.options.write_timeout) {
             Ok(socket) => {
-                let unread = Arc::new(Backpressure::new(&unread, remote));
-                let connection =
-                    Connection { socket, remote, slot, port: Arc::clone(&port), unread: Arc::clone(&unread) };
-                workers.spawn(connections.track_future(Resettable::new(connection.run(), unread)));
+                let backpressure = Arc::new(Backpressure::new(&unread, remote));
+                let connection = Connection {
+                    socket,
+                    remote,
+                    slot,
+                    port: Arc::clone(&port),
+                    backpressure: Arc::clone(&backpressure),
+                };
+                workers.spawn(connections.track_future(Resettable::new(connection.run(), backpressure)));
             }
             Err(error) => debug!(%remote, %error, "could not set up the connection"),
         }

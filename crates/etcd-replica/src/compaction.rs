@@ -44,7 +44,7 @@ impl Plan {
         }
     }
 
-    /// Returns the interval between two calls of [`Plan::look`].
+    /// Returns the interval between two calls of [`Plan::sample`].
     pub(crate) fn interval(&self) -> Duration {
         match self {
             Self::Periodic(plan) => plan.sample_interval(),
@@ -53,10 +53,10 @@ impl Plan {
     }
 
     /// Records the current revision. Returns the revision to compact to, if it is time and this member is the leader.
-    pub(crate) fn look(&mut self, now: Duration, revision: i64, leads: bool) -> Option<i64> {
+    pub(crate) fn sample(&mut self, now: Duration, revision: i64, leads: bool) -> Option<i64> {
         match self {
-            Self::Periodic(plan) => plan.look(now, revision, leads),
-            Self::Revisions(plan) => plan.look(revision, leads),
+            Self::Periodic(plan) => plan.sample(now, revision, leads),
+            Self::Revisions(plan) => plan.sample(revision, leads),
         }
     }
 
@@ -90,7 +90,7 @@ impl Periodic {
         (self.period.min(HOUR) / SAMPLES).max(Duration::from_millis(1))
     }
 
-    fn look(&mut self, now: Duration, revision: i64, leads: bool) -> Option<i64> {
+    fn sample(&mut self, now: Duration, revision: i64, leads: bool) -> Option<i64> {
         // The number of recorded revisions in one period.
         let samples = self.period.as_nanos() / self.sample_interval().as_nanos();
         self.seen.push_back(revision);
@@ -117,7 +117,7 @@ pub(crate) struct Revisions {
 }
 
 impl Revisions {
-    fn look(&self, revision: i64, leads: bool) -> Option<i64> {
+    fn sample(&self, revision: i64, leads: bool) -> Option<i64> {
         let to = revision.saturating_sub(self.keep);
         (leads && to > 0 && to != self.last).then_some(to)
     }
@@ -137,7 +137,7 @@ mod tests {
         let mut done = Vec::new();
         while now < until {
             let revision = 1 + i64::try_from(now.as_secs()).expect("small") * per_minute / 60;
-            if let Some(to) = plan.look(now, revision, leads) {
+            if let Some(to) = plan.sample(now, revision, leads) {
                 done.push((now.as_secs() / 60, to));
                 plan.done(now, to);
             }
@@ -170,7 +170,7 @@ mod tests {
     fn a_compaction_that_failed_is_tried_again() {
         let mut plan = Plan::new(Retention::Period(MINUTE), Duration::ZERO).expect("it compacts");
         let wanted: Vec<_> =
-            (0..13).filter_map(|n| plan.look(plan.interval() * n, 7 + i64::from(n), true)).collect();
+            (0..13).filter_map(|n| plan.sample(plan.interval() * n, 7 + i64::from(n), true)).collect();
         assert_eq!(wanted, [7, 8, 9]);
     }
 }

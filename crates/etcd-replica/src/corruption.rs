@@ -15,7 +15,7 @@ pub(crate) struct OwnHash {
     pub(crate) revision: i64,
 }
 
-/// The answer of one peer, or `None` if it did not answer.
+/// The response of one peer, or `None` if there was none.
 pub(crate) type PeerHash = (MemberId, Option<HashKvReply>);
 
 /// Returns the peers that have a different hash for the same compaction.
@@ -47,8 +47,8 @@ pub(crate) fn periodic(
     if same_state && after.hash.hash != before.hash.hash {
         return Some(local);
     }
-    let answered = peers.iter().filter_map(|(id, response)| response.map(|response| (*id, response)));
-    for (id, response) in answered {
+    let responses = peers.iter().filter_map(|(id, response)| response.map(|response| (*id, response)));
+    for (id, response) in responses {
         // `after` follows a linearizable read, so no correct peer can be ahead of it.
         let is_ahead = response.header.revision > after.revision
             || response.compact_revision > after.hash.compact_revision;
@@ -67,7 +67,7 @@ pub(crate) fn periodic(
 pub(crate) enum Verdict {
     /// All members have the same hash.
     Same,
-    /// All members that have answered have the same hash.
+    /// All members that have responded have the same hash.
     Open,
     /// These members differ from the majority. The list is empty if there is no majority.
     Corrupt(Vec<MemberId>),

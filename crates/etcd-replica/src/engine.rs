@@ -25,7 +25,7 @@ use crate::log::waiters::Waiters;
 use crate::machine::slow_apply::SlowApply;
 use crate::machine::{ApplyDeps, ReplicatedMachine};
 use crate::membership::MembershipManager;
-use crate::membership::metrics::{ClusterMetrics, Gate, Promotions};
+use crate::membership::metrics::{ClusterMetrics, FeatureGate, Promotions};
 use crate::options::Options;
 use crate::peers::node::{Mismatch, PeerNode, ReceiveTimes};
 use crate::peers::outbox::PeerOutbox;
@@ -239,7 +239,7 @@ impl Engine {
     }
 
     /// Registers the metrics of members, alarms and these feature gates.
-    pub fn register_cluster_metrics(&self, registry: &mut Registry, gates: Vec<Gate>) {
+    pub fn register_cluster_metrics(&self, registry: &mut Registry, gates: Vec<FeatureGate>) {
         self.membership.promotions.register(registry);
         let (log, replica) = (Arc::clone(&self.log), self.replica.clone());
         registry.register_collector(Box::new(ClusterMetrics { log, replica, gates }));

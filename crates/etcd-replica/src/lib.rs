@@ -37,7 +37,7 @@ pub use auth::{TokenError, Tokens};
 pub use background_tasks::{CorruptionChecks, TaskOptions};
 pub use compaction::Retention;
 pub use engine::{Engine, ExitReason, StartError};
-pub use membership::metrics::Gate;
+pub use membership::metrics::FeatureGate;
 pub use options::Options;
 pub use peers::Network;
 pub use quota::limit::Quota;

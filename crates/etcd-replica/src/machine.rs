@@ -189,7 +189,7 @@ impl ApplyObserver {
 
     fn disconnect(&self, id: MemberId) {
         if id == self.deps.local {
-            self.deps.mismatch.send_replace(Some(Mismatch::Removed { by: id }));
+            self.deps.mismatch.send_replace(Some(Mismatch::Removed));
         } else {
             self.deps.transport.remove_peer(id);
         }

@@ -82,7 +82,7 @@ impl MembershipManager {
         let id = self.log.member_id;
         self.check_remove(id)?;
         let mut mismatch = self.mismatch.clone();
-        let refused = mismatch.wait_for(|now| matches!(now, Some(Mismatch::Removed { .. })));
+        let refused = mismatch.wait_for(|now| matches!(now, Some(Mismatch::Removed)));
         let change = Change::Remove(id);
         tokio::select! {
             outcome = self.propose_change(&change) => outcome,

@@ -387,7 +387,6 @@ impl Replica for ServerReplica {
             db_in_use: i64::try_from(size.counted_in_use()).unwrap_or(i64::MAX),
             quota: self.0.quota.reported(),
             downgrade_target: self.0.versions.downgrade.get().target().map(|version| version.to_string()),
-            errors: Vec::new(),
         }
     }
 

@@ -63,7 +63,7 @@ impl BootstrapSource {
 /// Resolves the cluster that the flags describe.
 ///
 /// # Errors
-/// [`StartError`]. Mistakes about the cluster are reported before mistakes about certificates.
+/// [`StartError`]. Errors about the cluster are reported before those about certificates.
 pub(crate) async fn resolve(settings: &Settings) -> Result<InitialCluster, StartError> {
     // Without valid certificates, the flags can still be checked. Only requests to other members are not possible.
     let client_tls = tls::for_bootstrap(&settings.tls);

@@ -80,7 +80,7 @@ async fn report(mut inspection: Inspection) -> Report {
     }
 
     let mut errors: String = problems.iter().map(|error| format!("etcd: {error}\n")).collect();
-    for error in start_mistakes(&config, &sorted, is_first_start).await.into_iter().chain(rejection) {
+    for error in start_errors(&config, &sorted, is_first_start).await.into_iter().chain(rejection) {
         errors += &format!("{}\n", error.lines().join("\n"));
     }
     let exit_code = if errors.is_empty() { 0 } else { exit_code.max(1) };
@@ -92,7 +92,7 @@ async fn report(mut inspection: Inspection) -> Report {
 }
 
 /// Returns the errors that a start would report after the configuration was parsed.
-async fn start_mistakes(config: &Config, settings: &Settings, is_first_start: bool) -> Vec<StartError> {
+async fn start_errors(config: &Config, settings: &Settings, is_first_start: bool) -> Vec<StartError> {
     let mut problems = Vec::new();
     if is_first_start {
         problems.extend(check_initial_cluster(&settings.bootstrap).await);

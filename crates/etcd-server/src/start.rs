@@ -17,7 +17,7 @@ use crate::tls::MemberTls;
 
 /// Starts all parts of a member that need no other members.
 ///
-/// Mistakes in the description of the cluster are the most frequent ones, so the cluster is resolved first. All ports
+/// Errors in the description of the cluster are the most frequent ones, so the cluster is resolved first. All ports
 /// are open before anything is written to disk.
 pub(crate) async fn start(config: &Config) -> Result<Member, StartError> {
     let descriptors = process::client_descriptors()?;

@@ -20,14 +20,14 @@ pub(super) struct Values {
     scanned: usize,
     /// The maximum size of a value in bytes.
     limit: usize,
-    gate: LimitedStreamReader,
+    reader: LimitedStreamReader,
 }
 
 impl Values {
-    /// `limit` is the maximum size of a value in bytes. `gate` counts incomplete and large ones.
-    pub(super) fn new(body: RequestBody, limit: usize, gate: LimitedStreamReader) -> Self {
+    /// `limit` is the maximum size of a value in bytes. `reader` counts incomplete and large ones.
+    pub(super) fn new(body: RequestBody, limit: usize, reader: LimitedStreamReader) -> Self {
         let (buffer, scanner) = (BytesMut::new(), Scanner::default());
-        Self { body, buffer, scanner, scanned: 0, limit, gate }
+        Self { body, buffer, scanner, scanned: 0, limit, reader }
     }
 
     /// Returns the next value, or `None` at the end of the body.
@@ -53,7 +53,7 @@ impl Values {
                 yield_now().await;
                 continue;
             }
-            match self.gate.next(&mut self.body, self.buffer.len()).await? {
+            match self.reader.next(&mut self.body, self.buffer.len()).await? {
                 Some(data) => self.buffer.extend_from_slice(&data),
                 None if !self.scanner.began() => return Ok(None),
                 None if self.scanner.is_complete_number() => return Ok(Some(self.take(self.scanned))),

@@ -25,7 +25,7 @@ pub(crate) fn request(number: usize, json: &[u8]) {
 ///
 /// # Panics
 /// If the result is not JSON.
-pub(crate) fn handle(number: usize, wire: &[u8]) {
+pub(crate) fn response(number: usize, wire: &[u8]) {
     let mut json = Vec::new();
     let schema = METHODS[number % METHODS.len()].response;
     if encode::message(schema, Bytes::copy_from_slice(wire), &mut json).is_ok() {

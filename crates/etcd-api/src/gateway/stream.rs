@@ -16,7 +16,7 @@ use super::{Backend, Gateway, encode, frame, malformed, success};
 use crate::grpc::Body;
 
 impl<B: Backend> Gateway<B> {
-    /// Answers a streaming call. The headers are sent with the first response, so a call that fails at once has the
+    /// Handles a streaming call. The headers are sent with the first response, so a call that fails at once has the
     /// correct HTTP status.
     pub(super) async fn stream(mut self, mut values: Values) -> Result<Response<Body>, Status> {
         let method = self.method;

@@ -1,4 +1,4 @@
-//! WebSockets for the calls of the gateway that answer with a stream. A browser cannot send a request while it reads the
+//! WebSockets for the calls of the gateway that respond with a stream. A browser cannot send a request while it reads the
 //! response, and a WebSocket can.
 //!
 //! Each message of the client is a JSON value of the request, and each line of the response is a message.
@@ -40,7 +40,7 @@ pub(super) fn is_wanted(headers: &HeaderMap) -> bool {
     headers.get(UPGRADE).is_some_and(|protocol| protocol.as_bytes().eq_ignore_ascii_case(b"websocket"))
 }
 
-/// Answers a request for a WebSocket, and serves it.
+/// Handles a request for a WebSocket, and serves it.
 pub(super) async fn handle(api: impl Backend, mut parts: Parts, client: &Client) -> Response<Body> {
     if !api.access().permits_socket(&parts.headers) {
         return text(StatusCode::FORBIDDEN, "this origin is not allowed by --cors\n").map(Body::http);
@@ -89,7 +89,7 @@ async fn relay(socket: WebSocket, api: impl Backend, parts: Parts, remote: Remot
                 Message::Close(_) => return,
                 Message::Ping(_) | Message::Pong(_) => continue,
             };
-            // A call that reads no further request may still answer.
+            // A call that reads no further request may still respond.
             let _ended = values.send(value).await;
         }
     };

@@ -10,13 +10,13 @@ use crate::{Error, MemberView};
 struct Admission<'a> {
     headers: &'a HeaderMap,
     member_view: MemberView,
-    /// Whether a learner may answer the call.
+    /// Whether a learner may handle the call.
     for_learner: bool,
     is_stream: bool,
 }
 
 impl Call {
-    /// Checks that the member can answer the call in its current state.
+    /// Checks that the member can handle the call in its current state.
     ///
     /// # Errors
     /// The errors of [`admit`].

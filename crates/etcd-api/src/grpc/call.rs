@@ -95,29 +95,29 @@ impl Call {
     }
 
     async fn create<T: Send + 'static>(&self, deferred: Deferred<T>) -> Result<T, Error> {
-        let (turn, slot) = match self.room_for_deferred(deferred.needs_turn()).await {
+        let (permit, slot) = match self.reserve_deferred(deferred.is_exclusive()).await {
             Err(error) if deferred.has_changed() => return Err(error.after_a_change()),
             taken => taken?,
         };
         let _ends_with_the_call = slot.ended().clone().drop_guard();
-        let create = move || deferred.make(&|| !slot.ended().is_cancelled(), turn);
+        let create = move || deferred.make(&|| !slot.ended().is_cancelled(), permit);
         tokio::task::spawn_blocking(create).await.map_err(|_| Error::Stopped)?
     }
 
-    /// Waits until a [`Deferred`] response can be created: for its turn if it needs one, and for a slot.
+    /// Waits until a [`Deferred`] response can be created: for the exclusive permit if it needs it, and for a slot.
     ///
     /// # Errors
     /// `TooManyRequests` if this takes too long.
-    pub(crate) async fn room_for_deferred(
+    pub(crate) async fn reserve_deferred(
         &self,
-        needs_turn: bool,
+        is_exclusive: bool,
     ) -> Result<(Option<ExclusivePermit>, Slot), Error> {
-        // The turn comes first, because waiting for it may take long.
-        let turn = match needs_turn {
+        // The permit comes first, because waiting for it may take long.
+        let permit = match is_exclusive {
             true => Some(ExclusivePermit::new(self.limits.exclusive.take(self.owner()).await?)),
             false => None,
         };
-        Ok((turn, self.limits.large_responses.take(self.owner()).await?))
+        Ok((permit, self.limits.large_responses.take(self.owner()).await?))
     }
 
     /// Starts to count an open stream.

@@ -26,7 +26,7 @@ pub(crate) struct DeferredCall {
     pub(crate) make: Box<MakeFrame>,
     /// Whether the request was already applied.
     has_changed: bool,
-    needs_turn: bool,
+    is_exclusive: bool,
 }
 
 /// Creates the frame of a response, and returns the number of its keys.
@@ -37,19 +37,19 @@ impl DeferredCall {
         begun: StartedCall,
         deferred: Deferred<<U::Reply as IntoReply>::Message>,
     ) -> Self {
-        let (has_changed, needs_turn) = (deferred.has_changed(), deferred.needs_turn());
-        let make = move |sink: &Sink, turn| {
-            let response = deferred.make(&|| sink.is_wanted(), turn)?;
+        let (has_changed, is_exclusive) = (deferred.has_changed(), deferred.is_exclusive());
+        let make = move |sink: &Sink, permit| {
+            let response = deferred.make(&|| sink.is_wanted(), permit)?;
             let frame = run_cpu_bound(|| etcd_grpc::encode(&response))
                 .map_err(|status| Error::Unknown(status.message().into()))?;
             Ok((frame, U::count(&response)))
         };
-        Self { begun, make: Box::new(make), has_changed, needs_turn }
+        Self { begun, make: Box::new(make), has_changed, is_exclusive }
     }
 
     /// Creates and sends the response.
-    fn send(self, shared: &Shared, turn: Option<ExclusivePermit>, sink: &Sink) -> Result<(), Error> {
-        let made = match (self.make)(sink, turn) {
+    fn send(self, shared: &Shared, permit: Option<ExclusivePermit>, sink: &Sink) -> Result<(), Error> {
+        let made = match (self.make)(sink, permit) {
             // The response was not completed because the deadline has passed, so the client gets this error.
             Err(_) if sink.is_late() && !self.has_changed => Err(Error::DeadlineExceeded),
             made => made,
@@ -71,11 +71,11 @@ pub(super) async fn handle_deferred(
     handled: Handled<'_>,
     deferred: DeferredCall,
 ) -> Response<Body> {
-    match deferred.begun.wait_for_slot(call.shared(), call.room_for_deferred(deferred.needs_turn)).await {
-        Ok((turn, slot)) => {
+    match deferred.begun.wait_for_slot(call.shared(), call.reserve_deferred(deferred.is_exclusive)).await {
+        Ok((permit, slot)) => {
             let (ongoing, deadline) = (call.metrics.outlive(handled), deferred.begun.deadline());
             let shared = Arc::clone(call.shared());
-            produce(ongoing, slot, deadline, Box::new(move |sink| deferred.send(&shared, turn, sink)))
+            produce(ongoing, slot, deadline, Box::new(move |sink| deferred.send(&shared, permit, sink)))
         }
         Err(error) if deferred.has_changed => refuse(handled, error.after_a_change().into()),
         Err(error) => refuse(handled, error.into()),

@@ -20,7 +20,7 @@ pub(crate) struct HealthService {
     state: Mutex<HealthState>,
 }
 
-/// Reasons for the answer that the member does not serve.
+/// The reasons why the member does not serve.
 #[derive(Default)]
 struct HealthState {
     is_stopping: bool,
@@ -51,7 +51,7 @@ impl HealthService {
     }
 
     async fn change(&self, change: impl FnOnce(&mut HealthState)) {
-        // Held until the answer is changed, so that the last change counts.
+        // Held until the status is changed, so that the last change counts.
         let mut state = self.state.lock().await;
         change(&mut state);
         let is_serving = !state.is_stopping && state.defragmentations == 0;
@@ -61,7 +61,7 @@ impl HealthService {
     }
 }
 
-/// Answers a call of the service.
+/// Handles a call of the service.
 pub(crate) async fn health(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
     let mut ongoing = call.metrics.ongoing(call.rpc);
     let stream = call.admit(headers, false).and_then(|()| match call.rpc.is_stream() {

@@ -12,13 +12,13 @@ pub(crate) struct Messages {
     /// Received bytes that do not belong to a returned message.
     rest: BytesMut,
     limit: usize,
-    gate: LimitedStreamReader,
+    reader: LimitedStreamReader,
 }
 
 impl Messages {
-    /// `limit` is the maximum size of a message. `gate` counts incomplete and large ones.
-    pub(crate) fn new(body: RequestBody, limit: usize, gate: LimitedStreamReader) -> Self {
-        Self { body, rest: BytesMut::new(), limit, gate }
+    /// `limit` is the maximum size of a message. `reader` counts incomplete and large ones.
+    pub(crate) fn new(body: RequestBody, limit: usize, reader: LimitedStreamReader) -> Self {
+        Self { body, rest: BytesMut::new(), limit, reader }
     }
 
     /// Returns the next message without its frame, or `None` at the end.
@@ -33,7 +33,7 @@ impl Messages {
             if let Some(message) = etcd_grpc::take_message(&mut self.rest, self.limit)? {
                 return Ok(Some(message));
             }
-            match self.gate.next(&mut self.body, self.rest.len()).await? {
+            match self.reader.next(&mut self.body, self.rest.len()).await? {
                 Some(data) => self.rest.extend_from_slice(&data),
                 None if self.rest.is_empty() => return Ok(None),
                 None => return Err(Status::internal("grpc: the request ends inside a message")),

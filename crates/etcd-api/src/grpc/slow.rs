@@ -26,7 +26,7 @@ pub(crate) struct Finished<'a> {
     /// The number of keys in the response, or -1 if this is not known.
     pub(crate) response_count: i64,
     pub(crate) response_size: usize,
-    pub(crate) delays: RequestTimings,
+    pub(crate) timings: RequestTimings,
     pub(crate) code: Code,
 }
 
@@ -43,11 +43,11 @@ impl SlowLog {
         let shown = &call.request.key[..call.request.key.len().min(KEY_SHOWN)];
         warn!(
             took_ms = took.as_millis() as u64,
-            confirm_ms = call.delays.confirm.ms(),
-            log_ms = call.delays.log.ms(),
-            queued_ms = call.delays.queued.ms(),
-            apply_ms = call.delays.apply.ms(),
-            waiting_for = call.delays.waiting_for.map(Wait::name),
+            confirm_ms = call.timings.confirm.ms(),
+            log_ms = call.timings.log.ms(),
+            queued_ms = call.timings.queued.ms(),
+            apply_ms = call.timings.apply.ms(),
+            waiting_for = call.timings.waiting_for.map(Wait::name),
             code = ?call.code,
             remote = %call.remote,
             method = call.path,

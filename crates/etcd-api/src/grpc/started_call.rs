@@ -11,7 +11,7 @@ use super::{RequestSummary, Shared};
 use crate::rpc::Rpc;
 use crate::{Error, RequestTimings, Wait};
 
-/// A call that is being answered, with the data for metrics and for the log of slow calls.
+/// A call that is being handled, with the data for metrics and for the log of slow calls.
 pub(crate) struct StartedCall {
     pub(super) rpc: Rpc,
     pub(super) summary: RequestSummary,
@@ -24,8 +24,8 @@ pub(crate) struct StartedCall {
     /// The timeout that the client has set.
     pub(super) timeout: Option<Duration>,
     pub(super) remote: Remote,
-    pub(super) delays: RequestTimings,
-    /// Held until the call is answered, because the request uses memory until then.
+    pub(super) timings: RequestTimings,
+    /// Held until the call is handled, because the request uses memory until then.
     pub(super) _share: Option<Share>,
 }
 
@@ -45,8 +45,8 @@ impl StartedCall {
         shared: &Shared,
         slot: impl Future<Output = Result<T, Error>>,
     ) -> Result<T, Error> {
-        let delays = RequestTimings { waiting_for: Some(Wait::Slot), ..self.delays };
-        let failed = |code| self.record_with(shared, Err(code), delays);
+        let timings = RequestTimings { waiting_for: Some(Wait::Slot), ..self.timings };
+        let failed = |code| self.record_with(shared, Err(code), timings);
         let (taken, _) = RequestTimings::of(within(self.left(), slot), |_| failed(Code::Cancelled)).await;
         taken.unwrap_or(Err(Error::DeadlineExceeded)).inspect_err(|error| failed(error.code()))
     }
@@ -54,18 +54,18 @@ impl StartedCall {
     /// Records the duration of the call, and logs it if it was slow. `outcome` is the size of the response in bytes
     /// with the number of its keys, or the code of the error.
     pub(crate) fn record(&self, shared: &Shared, outcome: Result<(usize, i64), Code>) {
-        self.record_with(shared, outcome, self.delays);
+        self.record_with(shared, outcome, self.timings);
     }
 
-    /// Like [`StartedCall::record`], with delays that are not stored in the call yet.
+    /// Like [`StartedCall::record`], with timings that are not stored in the call yet.
     pub(super) fn record_with(
         &self,
         shared: &Shared,
         outcome: Result<(usize, i64), Code>,
-        delays: RequestTimings,
+        timings: RequestTimings,
     ) {
         let took = self.started.elapsed();
-        shared.metrics.requests().answered(self.rpc, self.is_read_only_txn, outcome.is_ok(), took);
+        shared.metrics.requests().record(self.rpc, self.is_read_only_txn, outcome.is_ok(), took);
         if self.waits {
             return;
         }
@@ -77,7 +77,7 @@ impl StartedCall {
             request_size: self.size,
             response_count,
             response_size,
-            delays,
+            timings,
             code: outcome.err().unwrap_or(Code::Ok),
         };
         shared.slow.note(took, &finished);

@@ -43,7 +43,7 @@ pub(crate) trait ServerStream: 'static {
     /// Returns the slots of which the call needs one.
     fn slots<'a>(request: &Self::Request, call: &'a Call) -> &'a FairSemaphore;
 
-    /// Returns whether a learner may answer the call.
+    /// Returns whether a learner may handle the call.
     fn for_learner(_request: &Self::Request) -> bool {
         false
     }
@@ -59,7 +59,7 @@ pub(crate) trait ServerStream: 'static {
 /// Sends the messages of a response. It runs on a thread for blocking work.
 pub(crate) type Producer = Box<dyn FnOnce(&Sink) -> Result<(), Error> + Send>;
 
-/// Answers a call with a response stream.
+/// Handles a call with a response stream.
 pub(crate) async fn handle_stream<S: ServerStream>(
     call: &Call,
     headers: &HeaderMap,

@@ -1,4 +1,4 @@
-//! Answers unary calls.
+//! Handles unary calls.
 
 use std::future::{Future, poll_fn};
 use std::pin::pin;
@@ -31,7 +31,7 @@ pub(crate) trait Unary: Message + Default {
     /// The type of the response: a message or a [`Reply`].
     type Reply: IntoReply;
 
-    /// Returns whether a learner may answer the request.
+    /// Returns whether a learner may handle the request.
     fn for_learner(&self) -> bool {
         false
     }
@@ -91,7 +91,7 @@ pub(crate) struct RequestSummary {
     pub(crate) count: i64,
 }
 
-/// Answers a unary call.
+/// Handles a unary call.
 ///
 /// The parameters are references, because each async function that owned them would store them again. The whole future
 /// is allocated for each call.
@@ -129,7 +129,7 @@ impl<M> Received<M> {
         let Self { request, size, timeout, _share } = self;
         let (summary, is_read_only_txn) = (request.summary(), request.is_read_only_txn());
         let (rpc, remote) = (call.rpc, call.remote);
-        let delays = RequestTimings::default();
+        let timings = RequestTimings::default();
         let begun = StartedCall {
             rpc,
             summary,
@@ -139,7 +139,7 @@ impl<M> Received<M> {
             started,
             timeout,
             remote,
-            delays,
+            timings,
             _share,
         };
         (request, begun)
@@ -155,7 +155,7 @@ pub(crate) async fn receive_unary<U: Unary>(
     receive(call, headers, body, |request: &U| (request.for_learner(), access(request))).await
 }
 
-/// Reads a request and checks it. `rules` returns whether a learner may answer the request, and the required access
+/// Reads a request and checks it. `rules` returns whether a learner may handle the request, and the required access
 /// level.
 pub(crate) async fn receive<M: Message + Default>(
     call: &Call,
@@ -197,10 +197,10 @@ pub(crate) enum Done {
 }
 
 pub(crate) async fn run<U: Unary>(call: &Call, request: U, mut begun: StartedCall) -> Result<Done, Status> {
-    let cancelled = |delays| begun.record_with(call.shared(), Err(Code::Cancelled), delays);
+    let cancelled = |timings| begun.record_with(call.shared(), Err(Code::Cancelled), timings);
     // If the client has set no deadline, the timeout of the replica ends the call.
-    let (outcome, delays) = RequestTimings::of(within(begun.left(), request.run(call)), cancelled).await;
-    begun.delays = delays;
+    let (outcome, timings) = RequestTimings::of(within(begun.left(), request.run(call)), cancelled).await;
+    begun.timings = timings;
     let response = match outcome {
         Ok(Ok(response)) => response.into_reply(),
         outcome => {

@@ -55,7 +55,7 @@ impl Check {
     }
 }
 
-/// Reads any key, to check that reads are answered. Unless the read is `serializable`, it first waits for the log: in
+/// Reads any key, to check that reads are handled. Unless the read is `serializable`, it first waits for the log: in
 /// Go's etcd, a log that hangs blocks such reads, and probes rely on that.
 pub(super) async fn read(shared: &Shared, serializable: bool) -> Result<(), Error> {
     let request = RangeRequest {
@@ -128,7 +128,7 @@ async fn handle(
         .filter(|(name, value)| may_exclude && name == "exclude" && !value.is_empty())
         .map(|(_, value)| value.as_str())
         .collect();
-    let mut told = String::new();
+    let mut report = String::new();
     let mut is_well = true;
     for check in checks {
         if excluded.remove(check.name()) {
@@ -137,10 +137,10 @@ async fn handle(
         let outcome = check.run(&shared).await;
         shared.metrics.count_check(probe.kind, check.name(), outcome.is_ok());
         match outcome {
-            Ok(()) => told.push_str(&format!("[+]{} ok\n", check.name())),
+            Ok(()) => report.push_str(&format!("[+]{} ok\n", check.name())),
             Err(reason) => {
                 is_well = false;
-                told.push_str(&format!("[-]{} failed: {reason}\n", check.name()));
+                report.push_str(&format!("[-]{} failed: {reason}\n", check.name()));
             }
         }
     }
@@ -148,9 +148,9 @@ async fn handle(
         warn!(probe = probe.kind, unknown = ?excluded, "some health checks cannot be excluded");
     }
     if !is_well {
-        error!(probe = probe.kind, reason = told, "Health check error");
-        return text(StatusCode::SERVICE_UNAVAILABLE, &(told + "\n"));
+        error!(probe = probe.kind, reason = report, "Health check error");
+        return text(StatusCode::SERVICE_UNAVAILABLE, &(report + "\n"));
     }
     let is_verbose = query.iter().any(|(name, _)| name == "verbose");
-    text(StatusCode::OK, &if is_verbose { told + "ok\n" } else { "ok\n".to_owned() })
+    text(StatusCode::OK, &if is_verbose { report + "ok\n" } else { "ok\n".to_owned() })
 }

@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::Error;
 pub(crate) use table::Owner;
-use table::{Id, LOOK, Requested, Table};
+use table::{CHECK_INTERVAL, Id, Requested, Table};
 
 /// The maximum time that a client waits for a slot. etcdctl has a timeout of five seconds, and most other clients a
 /// longer one.
@@ -79,11 +79,11 @@ impl FairSemaphore {
         let place = self.waiting.begin(user);
         place.grow(1).map_err(|_full| Error::TooManyRequests)?;
         while requested.elapsed() < WAIT {
-            self.look(Instant::now());
+            self.check(Instant::now());
             tokio::select! {
                 () = slot.ticket.granted.notified() => return Ok(slot),
                 () = place.ended() => break,
-                () = tokio::time::sleep(LOOK) => {}
+                () = tokio::time::sleep(CHECK_INTERVAL) => {}
             }
         }
         Err(Error::TooManyRequests)
@@ -101,9 +101,9 @@ impl FairSemaphore {
     }
 
     /// Ends the responses that must release their slots.
-    fn look(&self, now: Instant) {
+    fn check(&self, now: Instant) {
         let mut state = self.state.lock();
-        for id in state.table.look(now) {
+        for id in state.table.check(now) {
             if let Some(ticket) = state.tickets.get(&id) {
                 ticket.ended.cancel();
             }
@@ -187,7 +187,7 @@ mod tests {
         assert!((&mut preparing).now_or_never().is_none());
         let (_waiting, has_slot) = slots.request(owner("b"), Instant::now());
         assert!(!has_slot);
-        slots.look(Instant::now() + Duration::from_secs(3));
+        slots.check(Instant::now() + Duration::from_secs(3));
         assert!(matches!(preparing.await, Err(Error::TooManyRequests)));
     }
 
@@ -197,7 +197,7 @@ mod tests {
         let first = slots.take(owner("a")).await.ok().unwrap();
         first.prepare(async { Ok(()) }).await.ok().unwrap();
         let _waiting = slots.request(owner("b"), Instant::now());
-        slots.look(Instant::now() + Duration::from_secs(3));
+        slots.check(Instant::now() + Duration::from_secs(3));
         assert!(!first.ended().is_cancelled());
     }
 

@@ -1,7 +1,7 @@
 //! Limits the memory of requests that arrive in several pieces. Clients share this limit fairly, and only users may
 //! send large requests.
 //!
-//! A request that arrives in one piece is answered at once and not counted.
+//! A request that arrives in one piece is handled at once and not counted.
 
 use std::time::{Duration, Instant};
 
@@ -16,7 +16,7 @@ use tonic::Status;
 use crate::Error;
 use crate::body::RequestBody;
 
-/// The size above which a request is large. Large requests need a user, and are counted until they are answered.
+/// The size above which a request is large. Large requests need a user, and are counted until they are handled.
 /// Smaller ones are only counted until they are complete.
 pub(crate) const SMALL: usize = 64 << 10;
 

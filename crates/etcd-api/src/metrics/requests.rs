@@ -40,7 +40,7 @@ impl Default for Requests {
 
 impl Requests {
     /// Records the duration of a request.
-    pub(crate) fn answered(&self, rpc: Rpc, is_read_only: bool, has_succeeded: bool, took: Duration) {
+    pub(crate) fn record(&self, rpc: Rpc, is_read_only: bool, has_succeeded: bool, took: Duration) {
         let kind = if is_read_only { Some(&self.read_only) } else { self.by_call[rpc as usize].as_ref() };
         if let Some(kind) = kind {
             let times = if has_succeeded { &kind.succeeded } else { &kind.failed };

@@ -41,7 +41,7 @@ impl WatchTimes {
     }
 
     /// Records a request for progress notifications.
-    pub(crate) fn told_progress(&self, took: Duration) {
+    pub(crate) fn requested_progress(&self, took: Duration) {
         self.progress.observe(took);
     }
 }

@@ -1,4 +1,4 @@
-//! Turns: requests that run one after another.
+//! The permit for requests that run one after another.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,8 +7,8 @@ use tokio::runtime::Handle;
 
 use crate::limits::Slot;
 
-/// The turn of a request that delays all others while it is applied. Such requests run one after another. Dropping the
-/// turn starts the next one.
+/// The permit for a request that delays all others while it is applied. Such requests run one after another. Dropping the
+/// permit starts the next one.
 pub struct ExclusivePermit {
     slot: Slot,
     runtime: Handle,
@@ -20,7 +20,7 @@ impl ExclusivePermit {
         Self { slot, runtime: Handle::current() }
     }
 
-    /// Ends the turn after a pause, so that other requests get most of the time.
+    /// Releases the permit after a pause, so that other requests get most of the time.
     pub fn end_after(self, pause: Duration) {
         let Self { slot, runtime } = self;
         runtime.spawn(async move {

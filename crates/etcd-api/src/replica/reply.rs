@@ -21,7 +21,7 @@ pub enum Reply<T> {
 pub struct Deferred<T> {
     make: Box<Make<T>>,
     has_changed: bool,
-    needs_turn: bool,
+    is_exclusive: bool,
 }
 
 type Make<T> = dyn FnOnce(&CancelCheck<'_>, Option<ExclusivePermit>) -> Result<T, Error> + Send;
@@ -67,9 +67,9 @@ impl<T: Send + 'static> Reply<T> {
     pub fn map<U>(self, change: impl FnOnce(T) -> U + Send + 'static) -> Reply<U> {
         match self {
             Self::Ready(response) => Reply::Ready(change(response)),
-            Self::Deferred(Deferred { make, has_changed, needs_turn }) => {
-                let make = move |is_wanted: &CancelCheck<'_>, turn| make(is_wanted, turn).map(change);
-                Reply::Deferred(Deferred { make: Box::new(make), has_changed, needs_turn })
+            Self::Deferred(Deferred { make, has_changed, is_exclusive }) => {
+                let make = move |is_wanted: &CancelCheck<'_>, permit| make(is_wanted, permit).map(change);
+                Reply::Deferred(Deferred { make: Box::new(make), has_changed, is_exclusive })
             }
         }
     }
@@ -88,16 +88,16 @@ pub(crate) async fn complete<T: Send + 'static>(
 impl<T> Deferred<T> {
     /// Returns a response that `make` creates.
     pub fn new(make: impl FnOnce(&CancelCheck<'_>) -> Result<T, Error> + Send + 'static) -> Self {
-        let make = move |is_wanted: &CancelCheck<'_>, _turn| make(is_wanted);
-        Self { make: Box::new(make), has_changed: false, needs_turn: false }
+        let make = move |is_wanted: &CancelCheck<'_>, _permit| make(is_wanted);
+        Self { make: Box::new(make), has_changed: false, is_exclusive: false }
     }
 
-    /// Returns a response that `make` creates in turn with others of this type. It gets its [`ExclusivePermit`] before it needs
+    /// Returns a response that `make` creates while no other one of this type is created. It gets its [`ExclusivePermit`] before it needs
     /// any memory or thread. `make` gets `None` if the request comes from this process.
-    pub fn in_turn(
+    pub fn exclusive(
         make: impl FnOnce(&CancelCheck<'_>, Option<ExclusivePermit>) -> Result<T, Error> + Send + 'static,
     ) -> Self {
-        Self { make: Box::new(make), has_changed: false, needs_turn: true }
+        Self { make: Box::new(make), has_changed: false, is_exclusive: true }
     }
 
     /// Marks the request as already applied. Errors then contain this information.
@@ -110,14 +110,19 @@ impl<T> Deferred<T> {
     ///
     /// # Errors
     /// The errors of the request.
-    pub(crate) fn make(self, is_wanted: &CancelCheck<'_>, turn: Option<ExclusivePermit>) -> Result<T, Error> {
+    pub(crate) fn make(
+        self,
+        is_wanted: &CancelCheck<'_>,
+        permit: Option<ExclusivePermit>,
+    ) -> Result<T, Error> {
         let has_changed = self.has_changed;
-        (self.make)(is_wanted, turn).map_err(|error| if has_changed { error.after_a_change() } else { error })
+        (self.make)(is_wanted, permit)
+            .map_err(|error| if has_changed { error.after_a_change() } else { error })
     }
 
-    /// Returns whether the response is created in turn with others.
-    pub(crate) fn needs_turn(&self) -> bool {
-        self.needs_turn
+    /// Returns whether the response needs the [`ExclusivePermit`].
+    pub(crate) fn is_exclusive(&self) -> bool {
+        self.is_exclusive
     }
 
     /// Returns whether the request was already applied.

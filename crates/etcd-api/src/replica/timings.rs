@@ -17,7 +17,7 @@ tokio::task_local! {
 /// checks and on encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RequestTimings {
-    /// Until a linearizable read knew that this member is up to date, or until the leader answered about a lease.
+    /// Until a linearizable read knew that this member is up to date, or until the leader responded about a lease.
     pub confirm: Delay,
     /// Until a majority of the members had the entry in their synced logs.
     pub log: Delay,
@@ -83,7 +83,7 @@ impl Delay {
 }
 
 impl RequestTimings {
-    /// Adds measured delays to the current call. A replica calls it in the task of the call; elsewhere it does nothing.
+    /// Adds measured timings to the current call. A replica calls it in the task of the call; elsewhere it does nothing.
     pub fn report(self) {
         let _not_in_a_call = PRESENT.try_with(|present| {
             let known = present.get();
@@ -99,30 +99,30 @@ impl RequestTimings {
 
     /// Runs a call, and returns the parts that were reported in it. If the call is dropped before its end,
     /// `on_cancel` gets them.
-    pub(crate) fn of<C: Future, F: Fn(Self)>(call: C, on_cancel: F) -> WithDelays<C, F> {
-        WithDelays { call: PRESENT.scope(Cell::default(), call), on_cancel }
+    pub(crate) fn of<C: Future, F: Fn(Self)>(call: C, on_cancel: F) -> Timed<C, F> {
+        Timed { call: PRESENT.scope(Cell::default(), call), on_cancel }
     }
 }
 
 pin_project! {
     /// A call and its parts. An `async` function would need the memory of the call twice.
-    pub(crate) struct WithDelays<C: Future, F: Fn(RequestTimings)> {
+    pub(crate) struct Timed<C: Future, F: Fn(RequestTimings)> {
         #[pin]
         call: TaskLocalFuture<Cell<RequestTimings>, C>,
         on_cancel: F,
     }
 
-    impl<C: Future, F: Fn(RequestTimings)> PinnedDrop for WithDelays<C, F> {
+    impl<C: Future, F: Fn(RequestTimings)> PinnedDrop for Timed<C, F> {
         fn drop(this: Pin<&mut Self>) {
             let this = this.project();
-            if let Some(delays) = this.call.take_value() {
-                (this.on_cancel)(delays.get());
+            if let Some(timings) = this.call.take_value() {
+                (this.on_cancel)(timings.get());
             }
         }
     }
 }
 
-impl<C: Future, F: Fn(RequestTimings)> Future for WithDelays<C, F> {
+impl<C: Future, F: Fn(RequestTimings)> Future for Timed<C, F> {
     type Output = (C::Output, RequestTimings);
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {

@@ -1,4 +1,4 @@
-//! Finds the function that answers a request.
+//! Finds the function that handles a request.
 
 use etcd_http::Remote;
 use etcd_proto::etcdserverpb::*;

@@ -41,7 +41,7 @@ impl Api {
         self.shared.health.set_serving(serving).await;
     }
 
-    /// Finds the function that answers a request. Refuses requests that this listener does not serve.
+    /// Finds the function that handles a request. Refuses requests that this listener does not serve.
     pub(super) fn route(&self, request: Request<RequestBody>, client: &Client) -> Route {
         if grpc::is_call(&request) {
             return if matches!(self.services, ServiceSet::All | ServiceSet::Grpc) {
@@ -62,7 +62,7 @@ impl Api {
         }
     }
 
-    /// Answers plain HTTP requests, which may come from a browser.
+    /// Handles plain HTTP requests, which may come from a browser.
     async fn web(self, request: Request<RequestBody>, client: Client) -> Response<Body> {
         // The host name is only checked without TLS.
         if let Some(reply) = self.access.handle(&request, client.is_tls) {

@@ -96,9 +96,7 @@ impl Candidate {
         // deleted.
         let entering = tokio::spawn(enter(call.clone(), prefix(name), lease, value));
         let mut candidate = entering.await.map_err(|_| Error::Stopped)??;
-        let mut header = Some(candidate.header);
-        call.fill(&mut header);
-        candidate.header = header.unwrap_or_default();
+        candidate.header = call.header(candidate.header.revision);
         Ok(candidate)
     }
 

@@ -74,13 +74,7 @@ fn parse(urls: &[String]) -> Result<Urls, Error> {
 
 /// Returns the header for the responses of this service. It has no revision.
 fn header(call: &Call) -> Option<ResponseHeader> {
-    let member_view = call.replica.member_view();
-    Some(ResponseHeader {
-        cluster_id: member_view.cluster_id.get(),
-        member_id: member_view.member_id.get(),
-        revision: 0,
-        raft_term: member_view.term,
-    })
+    Some(ResponseHeader { revision: 0, ..call.header(0) })
 }
 
 fn to_wire(members: Vec<Member>) -> Vec<etcdserverpb::Member> {

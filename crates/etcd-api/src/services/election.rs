@@ -44,7 +44,7 @@ async fn campaign(call: &Call, request: CampaignRequest) -> Result<CampaignRespo
         return Err(error.into_error(NOT_LEADER));
     }
     let (header, rev, lease) = (Some(candidate.header), candidate.revision, candidate.lease);
-    // The name shares the buffer of the request, which is released with the answer.
+    // The name shares the buffer of the request, which is released with the response.
     let leader = LeaderKey { name, key: candidate.keep(), rev, lease };
     Ok(CampaignResponse { header, leader: Some(leader) })
 }

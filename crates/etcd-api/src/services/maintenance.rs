@@ -6,7 +6,7 @@ use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
 use etcd_proto::etcdserverpb::{
     AlarmMember, AlarmRequest, AlarmResponse, AlarmType, DefragmentRequest, DefragmentResponse,
     DowngradeInfo, DowngradeRequest, DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest,
-    HashResponse, MoveLeaderRequest, MoveLeaderResponse, ResponseHeader, StatusRequest, StatusResponse,
+    HashResponse, MoveLeaderRequest, MoveLeaderResponse, StatusRequest, StatusResponse,
 };
 
 use crate::Error;
@@ -22,15 +22,10 @@ impl Unary for StatusRequest {
     async fn run(self, call: &Call) -> Result<StatusResponse, Error> {
         let status = call.replica.status();
         let member_view = call.replica.member_view();
-        let mut errors = status.errors;
-        if member_view.leader == 0 {
-            errors.insert(0, Error::NoLeader.to_string());
-        }
+        let mut errors = Vec::from_iter((member_view.leader == 0).then(|| Error::NoLeader.to_string()));
         errors.extend(call.replica.alarms().iter().map(alarm_text));
-        let mut header = None;
-        call.fill(&mut header);
         Ok(StatusResponse {
-            header,
+            header: Some(call.header(0)),
             version: status.version,
             db_size: status.db_size,
             leader: member_view.leader,
@@ -55,10 +50,8 @@ impl Unary for HashKvRequest {
 
     async fn run(self, call: &Call) -> Result<HashKvResponse, Error> {
         let found = call.replica.hash_kv(self.revision).await?;
-        let mut header = Some(ResponseHeader { revision: found.revision, ..ResponseHeader::default() });
-        call.fill(&mut header);
         Ok(HashKvResponse {
-            header,
+            header: Some(call.header(found.revision)),
             hash: found.hash,
             compact_revision: found.compact_revision,
             hash_revision: found.hash_revision,
@@ -71,9 +64,7 @@ impl Unary for HashRequest {
 
     async fn run(self, call: &Call) -> Result<HashResponse, Error> {
         let hash = call.replica.hash().await?;
-        let mut header = None;
-        call.fill(&mut header);
-        Ok(HashResponse { header, hash })
+        Ok(HashResponse { header: Some(call.header(0)), hash })
     }
 }
 
@@ -122,9 +113,7 @@ impl Unary for DowngradeRequest {
         let action = DowngradeAction::try_from(self.action)
             .map_err(|_| Error::Unknown("etcdserver: unknown method".into()))?;
         let version = call.replica.downgrade(action, self.version).await?;
-        let mut header = None;
-        call.fill(&mut header);
-        Ok(DowngradeResponse { header, version })
+        Ok(DowngradeResponse { header: Some(call.header(0)), version })
     }
 }
 
@@ -146,9 +135,7 @@ impl Unary for AlarmRequest {
         } else {
             call.replica.alarm(self).await?
         };
-        let mut header = None;
-        call.fill(&mut header);
-        Ok(AlarmResponse { header, alarms })
+        Ok(AlarmResponse { header: Some(call.header(0)), alarms })
     }
 }
 

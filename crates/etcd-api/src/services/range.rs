@@ -51,7 +51,7 @@ mod field {
     pub(super) const RANGE_RESPONSE: u32 = 1;
 }
 
-/// Answers `KV.Range`. A large response is one message that is sent in parts. A small one is sent like that of other
+/// Handles `KV.Range`. A large response is one message that is sent in parts. A small one is sent like that of other
 /// calls.
 ///
 /// The size depends on the keys. So the range is first read like a small one, which needs no slot.

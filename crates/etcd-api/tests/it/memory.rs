@@ -103,7 +103,7 @@ impl Memory {
             Ok(response)
         };
         let late = if takes_turns {
-            Deferred::in_turn(move |is_wanted, turn| {
+            Deferred::exclusive(move |is_wanted, turn| {
                 let _turn = turn.expect("the API waits for it");
                 make(is_wanted)
             })
@@ -369,7 +369,6 @@ impl Replica for Memory {
             db_in_use: 16_384,
             quota: 2 << 30,
             downgrade_target: None,
-            errors: Vec::new(),
         }
     }
 

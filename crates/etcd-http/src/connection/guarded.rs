@@ -12,13 +12,13 @@ use crate::limits::backpressure::Backpressure;
 /// A body that drops a guard after it was sent.
 pub(super) struct Guarded<B, G> {
     body: B,
-    unread: Arc<Backpressure>,
+    backpressure: Arc<Backpressure>,
     _guard: G,
 }
 
 impl<B, G> Guarded<B, G> {
-    pub(super) const fn new(body: B, unread: Arc<Backpressure>, guard: G) -> Self {
-        Self { body, unread, _guard: guard }
+    pub(super) const fn new(body: B, backpressure: Arc<Backpressure>, guard: G) -> Self {
+        Self { body, backpressure, _guard: guard }
     }
 }
 
@@ -31,7 +31,9 @@ impl<B: Body<Data = Bytes> + Unpin, G: Unpin> Body for Guarded<B, G> {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
         let Poll::Ready(frame) = Pin::new(&mut self.body).poll_frame(context) else { return Poll::Pending };
-        Poll::Ready(frame.map(|frame| frame.map(|frame| frame.map_data(|data| self.unread.count(data)))))
+        Poll::Ready(
+            frame.map(|frame| frame.map(|frame| frame.map_data(|data| self.backpressure.count(data)))),
+        )
     }
 
     fn is_end_stream(&self) -> bool {

@@ -28,16 +28,17 @@ impl<S: Service> Port<S> {
         client: Client,
         stream: T,
         shared_slot: Option<Arc<SharedSlot>>,
-        unread: Arc<Backpressure>,
+        backpressure: Arc<Backpressure>,
     ) -> impl Graceful + use<S, T> {
         let service = self.service.clone();
         let response = service_fn(move |request| match host::check(&request) {
             Ok(()) => {
                 let open = shared_slot.as_ref().map(OpenRequest::new);
                 let response = service.handle(request, &client);
-                let unread = Arc::clone(&unread);
-                let response = response
-                    .map(|response| response.map(|body| Either::Left(Guarded::new(body, unread, open))));
+                let backpressure = Arc::clone(&backpressure);
+                let response = response.map(|response| {
+                    response.map(|body| Either::Left(Guarded::new(body, backpressure, open)))
+                });
                 response.map(Ok::<_, Infallible>).left_future()
             }
             Err(reason) => ready(Ok(host::refuse(reason).map(Either::Right))).right_future(),

@@ -38,25 +38,26 @@ impl<S: Service> Port<S> {
         client: Client,
         stream: T,
         shared_slot: Option<Arc<SharedSlot>>,
-        unread: Arc<Backpressure>,
+        backpressure: Arc<Backpressure>,
         options: &Http2Options,
     ) -> impl Graceful + use<S, T> {
         let service = self.service.clone();
         let calls = OpenCalls::default();
         let stream = Layered::new(stream, PingLimiter::new(options.keep_alive_min_time, calls.clone()));
-        let counted = Arc::clone(&unread);
+        let counted = Arc::clone(&backpressure);
         let is_limited = options.keep_alive_min_time.is_some();
         let response = service_fn(move |request| {
             let open = (is_limited.then(|| calls.clone()), shared_slot.as_ref().map(OpenRequest::new));
             let response = service.handle(request, &client);
-            let unread = Arc::clone(&counted);
-            response
-                .map(|response| Ok::<_, Infallible>(response.map(|body| Guarded::new(body, unread, open))))
+            let backpressure = Arc::clone(&counted);
+            response.map(|response| {
+                Ok::<_, Infallible>(response.map(|body| Guarded::new(body, backpressure, open)))
+            })
         });
         let max_header_bytes = self.options.max_header_bytes.max(8 << 10);
         let stream = Layered::new(stream, AuthorityRewriter::new(max_header_bytes));
         let stream = Layered::new(stream, WriteCoalescer::default());
-        let mut builder = http2::Builder::new(Streams(unread));
+        let mut builder = http2::Builder::new(Streams(backpressure));
         builder
             .timer(TokioTimer::new())
             .auto_date_header(false)

@@ -49,13 +49,13 @@ pin_project! {
         // Boxed because most streams have none.
         reset: Option<Pin<Box<WaitForCancellationFutureOwned>>>,
         // The connection of the task. `None` while the task is running.
-        unread: Option<Arc<Backpressure>>,
+        backpressure: Option<Arc<Backpressure>>,
     }
 }
 
 impl<F> Resettable<F> {
-    pub(crate) fn new(task: F, unread: Arc<Backpressure>) -> Self {
-        Self { task, reset: None, unread: Some(unread) }
+    pub(crate) fn new(task: F, backpressure: Arc<Backpressure>) -> Self {
+        Self { task, reset: None, backpressure: Some(backpressure) }
     }
 }
 
@@ -70,9 +70,9 @@ impl<F: Future<Output = ()>> Future for Resettable<F> {
             return Poll::Ready(());
         }
         ASKED.set(None);
-        backpressure::swap(this.unread);
+        backpressure::swap(this.backpressure);
         let polled = this.task.poll(context);
-        backpressure::swap(this.unread);
+        backpressure::swap(this.backpressure);
         if polled.is_ready() {
             return Poll::Ready(());
         }
@@ -92,7 +92,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_task_is_dropped_when_its_token_is_cancelled() {
-        let unread = Arc::new(Backpressure::new(&FairLimit::new(1, std::time::Duration::ZERO), Remote::Unix));
+        let backpressure =
+            Arc::new(Backpressure::new(&FairLimit::new(1, std::time::Duration::ZERO), Remote::Unix));
         for is_late in [true, false] {
             let token = CancellationToken::new();
             if !is_late {
@@ -101,7 +102,7 @@ mod tests {
             let (held, dropped) = oneshot::channel::<()>();
             let (started, has_started) = oneshot::channel();
             let asked = token.clone();
-            Streams(Arc::clone(&unread)).execute(async move {
+            Streams(Arc::clone(&backpressure)).execute(async move {
                 reset_with(asked);
                 let _started = started.send(());
                 std::future::pending::<()>().await;

@@ -42,7 +42,7 @@ pub(crate) struct Backpressure {
     /// Whether the port's limit was reached, so that the share could not grow.
     is_over: AtomicBool,
     /// Held by the request that continues next. The others wait for it in order.
-    turn: Mutex<()>,
+    queue: Mutex<()>,
     /// Notified when the client has read some data.
     taken: Notify,
 }
@@ -50,7 +50,7 @@ pub(crate) struct Backpressure {
 /// A chunk of a response. It is dropped when it was written or discarded.
 struct Chunk {
     bytes: Bytes,
-    unread: Arc<Backpressure>,
+    backpressure: Arc<Backpressure>,
 }
 
 impl Backpressure {
@@ -59,7 +59,7 @@ impl Backpressure {
             bytes: AtomicUsize::new(0),
             share: limit.begin(remote.ip()),
             is_over: AtomicBool::new(false),
-            turn: Mutex::new(()),
+            queue: Mutex::new(()),
             taken: Notify::new(),
         }
     }
@@ -71,7 +71,7 @@ impl Backpressure {
         }
         let before = self.bytes.fetch_add(bytes.len(), Ordering::Relaxed);
         self.share(before, before + bytes.len());
-        Bytes::from_owner(Chunk { bytes, unread: Arc::clone(self) })
+        Bytes::from_owner(Chunk { bytes, backpressure: Arc::clone(self) })
     }
 
     /// Waits until the connection must be closed for another one.
@@ -99,11 +99,11 @@ impl Backpressure {
     /// Returns whether a request can continue at once: the limits are not reached, and no other request is
     /// waiting.
     fn is_free(&self) -> bool {
-        self.bytes.load(Ordering::Relaxed) < STEP || (self.has_capacity() && self.turn.try_lock().is_ok())
+        self.bytes.load(Ordering::Relaxed) < STEP || (self.has_capacity() && self.queue.try_lock().is_ok())
     }
 
     async fn wait_for_capacity(&self) {
-        let _turn = self.turn.lock().await;
+        let _first = self.queue.lock().await;
         loop {
             let mut taken = pin!(self.taken.notified());
             taken.as_mut().enable();
@@ -123,17 +123,17 @@ impl AsRef<[u8]> for Chunk {
 
 impl Drop for Chunk {
     fn drop(&mut self) {
-        let before = self.unread.bytes.fetch_sub(self.bytes.len(), Ordering::Relaxed);
-        self.unread.share(before, before - self.bytes.len());
-        if self.unread.has_capacity() {
-            self.unread.taken.notify_one();
+        let before = self.backpressure.bytes.fetch_sub(self.bytes.len(), Ordering::Relaxed);
+        self.backpressure.share(before, before - self.bytes.len());
+        if self.backpressure.has_capacity() {
+            self.backpressure.taken.notify_one();
         }
     }
 }
 
-/// Swaps `unread` with the connection of the current task.
-pub(crate) fn swap(unread: &mut Option<Arc<Backpressure>>) {
-    CURRENT.with_borrow_mut(|current| std::mem::swap(current, unread));
+/// Swaps `backpressure` with the connection of the current task.
+pub(crate) fn swap(backpressure: &mut Option<Arc<Backpressure>>) {
+    CURRENT.with_borrow_mut(|current| std::mem::swap(current, backpressure));
 }
 
 /// The client has not read other responses on the same connection in time.
@@ -143,7 +143,7 @@ pub struct SlowClient;
 
 /// Returns whether [`wait_for_capacity`] would return at once.
 pub fn has_capacity() -> bool {
-    CURRENT.with_borrow(|current| current.as_ref().is_none_or(|unread| unread.is_free()))
+    CURRENT.with_borrow(|current| current.as_ref().is_none_or(|backpressure| backpressure.is_free()))
 }
 
 /// Waits until the client of the current request has read most of the data on its connection. Must be called
@@ -152,10 +152,11 @@ pub fn has_capacity() -> bool {
 /// # Errors
 /// If the client has not read enough after ten seconds.
 pub async fn wait_for_capacity() -> Result<(), SlowClient> {
-    let behind = CURRENT.with_borrow(|current| current.as_ref().filter(|unread| !unread.is_free()).cloned());
-    let Some(unread) = behind else { return Ok(()) };
+    let behind = CURRENT
+        .with_borrow(|current| current.as_ref().filter(|backpressure| !backpressure.is_free()).cloned());
+    let Some(backpressure) = behind else { return Ok(()) };
     // Boxed because it is rare, so that the future of a request stays small.
-    Box::pin(tokio::time::timeout(PATIENCE, async move { unread.wait_for_capacity().await }))
+    Box::pin(tokio::time::timeout(PATIENCE, async move { backpressure.wait_for_capacity().await }))
         .await
         .map_err(|_| SlowClient)
 }

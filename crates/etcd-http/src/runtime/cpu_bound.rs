@@ -17,11 +17,11 @@ static CORES: LazyLock<TicketSemaphore> =
 ///
 /// `work` must not wait for clients or other members, and must not call this function.
 pub fn run_cpu_bound<T>(work: impl FnOnce() -> T) -> T {
-    let _turn = CORES.take();
+    let _permit = CORES.take();
     work()
 }
 
-/// Gives turns in the order of the requests, a limited number at the same time.
+/// Gives permits in the order of the requests, a limited number at the same time.
 struct TicketSemaphore {
     state: Mutex<State>,
     changed: Condvar,
@@ -30,7 +30,7 @@ struct TicketSemaphore {
 struct State {
     /// The number of the next request.
     next: u64,
-    /// Requests below this number have had their turn, or have it now.
+    /// Requests below this number have had their permit, or have it now.
     allowed: u64,
 }
 
@@ -66,18 +66,18 @@ mod tests {
 
     #[test]
     fn work_starts_in_order_and_only_when_other_work_has_ended() {
-        let turns = TicketSemaphore::new(2);
+        let permits = TicketSemaphore::new(2);
         let (send, started) = mpsc::channel();
-        let (first, second) = (turns.take(), turns.take());
+        let (first, second) = (permits.take(), permits.take());
         thread::scope(|scope| {
             for number in 0..3 {
                 let send = send.clone();
-                let turns = &turns;
+                let permits = &permits;
                 scope.spawn(move || {
-                    let turn = turns.take();
-                    send.send((number, turn)).unwrap();
+                    let permit = permits.take();
+                    send.send((number, permit)).unwrap();
                 });
-                while turns.state.lock().next < number + 3 {
+                while permits.state.lock().next < number + 3 {
                     thread::yield_now();
                 }
             }

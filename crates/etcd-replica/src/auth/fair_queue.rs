@@ -16,11 +16,11 @@ use tokio::sync::oneshot;
 pub(crate) struct FairQueue(Arc<Mutex<Queues>>);
 
 struct Queues {
-    /// The number of free turns.
+    /// The number of free permits.
     free: usize,
     /// The maximum number of waiting clients.
     limit: usize,
-    /// The queues by address, in the order of the next turns. There are no empty queues.
+    /// The queues by address, in the order in which they are served. There are no empty queues.
     queues: VecDeque<Queue>,
 }
 
@@ -29,7 +29,7 @@ struct Queue {
     waiting: VecDeque<oneshot::Sender<Permit>>,
 }
 
-/// Allows one piece of work to run. When it is dropped, the next address gets the turn.
+/// Allows one piece of work to run. When it is dropped, the next address gets the permit.
 struct Permit(FairQueue);
 
 impl FairQueue {
@@ -40,7 +40,7 @@ impl FairQueue {
 
     /// Runs work for a client at `address` on a thread for blocking work, when it is the turn of this address.
     ///
-    /// Cancel safety: work that has started keeps its turn until it ends.
+    /// Cancel safety: work that has started keeps its permit until it ends.
     ///
     /// # Errors
     /// `TooManyRequests` if too much work is waiting, most of it for this address. `Stopped` if the runtime stops.
@@ -49,9 +49,9 @@ impl FairQueue {
         address: Option<IpAddr>,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Error> {
-        let turn = self.take(address).await?;
+        let permit = self.take(address).await?;
         let done = tokio::task::spawn_blocking(move || {
-            let _turn = turn;
+            let _permit = permit;
             work()
         });
         done.await.map_err(|_| Error::Stopped)
@@ -70,14 +70,14 @@ impl Drop for Permit {
     fn drop(&mut self) {
         let next = self.0.0.lock().leave();
         if let Some(waiter) = next {
-            // If the client has disconnected, `send` returns the turn. Dropping it passes it to the next client.
+            // If the client has disconnected, `send` returns the permit. Dropping it passes it to the next client.
             drop(waiter.send(Self(self.0.clone())));
         }
     }
 }
 
 impl Queues {
-    /// Takes a free turn, or adds the client to the queue of its address.
+    /// Takes a free permit, or adds the client to the queue of its address.
     fn enter(&mut self, address: Option<IpAddr>) -> Result<Option<oneshot::Receiver<Permit>>, Error> {
         if self.free > 0 {
             self.free -= 1;
@@ -94,7 +94,7 @@ impl Queues {
         Ok(Some(receiver))
     }
 
-    /// Ends a turn. Returns the first client of the next address, if a client is waiting.
+    /// Releases a permit. Returns the first client of the next address, if a client is waiting.
     fn leave(&mut self) -> Option<oneshot::Sender<Permit>> {
         let Some(mut next) = self.queues.pop_front() else {
             self.free += 1;

@@ -18,7 +18,7 @@ pub(crate) async fn compact_automatically(mode: Retention, replica: ServerReplic
     loop {
         let member_view = replica.member_view();
         let leads = member_view.leader == member_view.member_id.get();
-        if let Some(revision) = plan.look(started.elapsed(), member_view.revision, leads) {
+        if let Some(revision) = plan.sample(started.elapsed(), member_view.revision, leads) {
             info!(revision, "starting auto {kind} compaction");
             let begun = Instant::now();
             match replica.compact(&Caller::Anonymous, CompactionRequest { revision, physical: false }).await {

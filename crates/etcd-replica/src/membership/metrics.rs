@@ -20,7 +20,7 @@ use crate::log::ReplicatedLog;
 use crate::replica::ServerReplica;
 
 /// A feature gate: name, stage, and whether it is enabled.
-pub type Gate = (&'static str, &'static str, bool);
+pub type FeatureGate = (&'static str, &'static str, bool);
 
 /// Promotions of learners that this member decided as the leader.
 #[derive(Debug, Default)]
@@ -57,7 +57,7 @@ impl Promotions {
 pub(crate) struct ClusterMetrics {
     pub(crate) log: Arc<ReplicatedLog>,
     pub(crate) replica: ServerReplica,
-    pub(crate) gates: Vec<Gate>,
+    pub(crate) gates: Vec<FeatureGate>,
 }
 
 impl fmt::Debug for ClusterMetrics {

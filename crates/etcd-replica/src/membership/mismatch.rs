@@ -52,7 +52,7 @@ pub(crate) async fn wait_for_mismatch(
         has_worked |= raft.status().leader != 0;
         let now = Instant::now();
         let foreign_peers = match &*mismatch.borrow_and_update() {
-            Some(Mismatch::Removed { .. }) => return ExitReason::Removed,
+            Some(Mismatch::Removed) => return ExitReason::Removed,
             Some(Mismatch::ForeignPeers(foreign_peers)) if !has_worked => Some(foreign_peers.at(now)),
             _ => None,
         };

@@ -25,7 +25,7 @@ pub(crate) enum Mismatch {
     /// Members of the initial cluster belong to another cluster.
     ForeignPeers(ForeignPeers),
     /// This member was removed from the cluster.
-    Removed { by: MemberId },
+    Removed,
 }
 
 /// Implements the requests of the transport.
@@ -121,7 +121,7 @@ impl Node for PeerNode {
             return;
         }
         self.mismatch.send_if_modified(|known| match known {
-            Some(Mismatch::Removed { .. }) => false,
+            Some(Mismatch::Removed) => false,
             Some(Mismatch::ForeignPeers(foreign_peers)) => foreign_peers.note(peer, theirs, Instant::now()),
             None => {
                 let mut foreign_peers = ForeignPeers::default();
@@ -132,8 +132,8 @@ impl Node for PeerNode {
         });
     }
 
-    fn removed_by_cluster(&self, peer: MemberId) {
-        self.mismatch.send_replace(Some(Mismatch::Removed { by: peer }));
+    fn removed_by_cluster(&self, _peer: MemberId) {
+        self.mismatch.send_replace(Some(Mismatch::Removed));
     }
 
     fn store_snapshot(&self, message: &Message, database: &mut dyn io::Read) -> io::Result<u64> {

@@ -156,22 +156,22 @@ impl ServerReplica {
         lazy: fn(Response) -> Result<LazyResponse<T>, Error>,
     ) -> Reply<T> {
         let (replica, caller, runtime) = (self.clone(), caller.clone(), Handle::current());
-        let write = move |is_wanted: &CancelCheck<'_>, turn: Option<ExclusivePermit>| {
+        let write = move |is_wanted: &CancelCheck<'_>, permit: Option<ExclusivePermit>| {
             // This member may be behind the leader. The keys may already be deleted.
             runtime.block_on(replica.0.log.barrier(false))?;
             let begun = Instant::now();
             let compared = replica.check_size(&reads, is_wanted)?;
             let compares_take = begun.elapsed();
             let response = runtime.block_on(replica.propose(&caller, request));
-            if let Some(turn) = turn.filter(|_| compared > QUICKLY_COMPARED_KEYS) {
-                turn.end_after(compares_take * PAUSE);
+            if let Some(permit) = permit.filter(|_| compared > QUICKLY_COMPARED_KEYS) {
+                permit.end_after(compares_take * PAUSE);
             }
             let mut reply = lazy(response?)?;
             let read = replica.read_deferred(is_wanted, |budget| reply.read(budget));
             read.map_err(Error::after_a_change)
         };
         Reply::Deferred(match rows {
-            Rows::ManyCompared => Deferred::in_turn(write),
+            Rows::ManyCompared => Deferred::exclusive(write),
             Rows::Few | Rows::Many => Deferred::new(move |is_wanted| write(is_wanted, None)),
         })
     }

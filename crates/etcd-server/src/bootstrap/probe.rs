@@ -20,7 +20,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum duration of name lookups when a configuration is only checked.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Returns the mistakes in the description of the cluster that can be found without requests to members or discovery
+/// Returns the errors in the description of the cluster that can be found without requests to members or discovery
 /// services.
 pub(crate) async fn check_initial_cluster(settings: &BootstrapSettings) -> Vec<StartError> {
     match options(settings).await {

@@ -26,7 +26,7 @@ pub enum LogOpenError {
     Open(#[from] OpenError),
     /// The directory cannot be read, or an empty log cannot be removed.
     #[error("cannot use the log directory {path}")]
-    Look {
+    Directory {
         /// The directory.
         path: PathBuf,
         /// The reason.
@@ -48,13 +48,13 @@ pub(crate) struct OpenLog {
 pub(crate) fn exists(dir: &Path) -> Result<bool, LogOpenError> {
     match etcd_wal::exists(&FsDisk, dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
-        found => found.map_err(|source| LogOpenError::Look { path: dir.to_owned(), source }),
+        found => found.map_err(|source| LogOpenError::Directory { path: dir.to_owned(), source }),
     }
 }
 
 /// Removes a log that is [blank](is_blank).
 pub(crate) fn discard(dir: &Path) -> Result<(), LogOpenError> {
-    fs::remove_dir_all(dir).map_err(|source| LogOpenError::Look { path: dir.to_owned(), source })
+    fs::remove_dir_all(dir).map_err(|source| LogOpenError::Directory { path: dir.to_owned(), source })
 }
 
 /// Creates the log of a new member.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use etcd_api::metrics::Detail;
 use etcd_config::Tracing;
 use etcd_http::{Http2Options, WhenFull};
-use etcd_replica::Gate;
+use etcd_replica::FeatureGate;
 use tracing::warn;
 
 /// The minimum of `--watch-progress-notify-interval`, as in etcd.
@@ -45,7 +45,7 @@ pub(crate) struct ClientSettings {
     pub(crate) keepalive_timeout: Duration,
     pub(crate) extensive_metrics: bool,
     pub(crate) enable_pprof: bool,
-    pub(crate) gates: Vec<Gate>,
+    pub(crate) gates: Vec<FeatureGate>,
     pub(crate) tracing: Tracing,
 }
 

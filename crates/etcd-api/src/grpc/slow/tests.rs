@@ -57,7 +57,7 @@ fn logged(threshold_ms: u64, took_ms: &[u64], key: &[u8]) -> Vec<String> {
                 response_count: 0,
                 response_size: 20,
                 code: tonic::Code::Ok,
-                delays: RequestTimings {
+                timings: RequestTimings {
                     log: Duration::from_millis(250).into(),
                     ..RequestTimings::default()
                 },

@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The interval at which clients are checked that may have to release their slots. It does not depend on the number of
 /// waiting clients.
-pub(super) const LOOK: Duration = Duration::from_millis(250);
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The owner of a slot.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -44,8 +44,8 @@ pub(super) struct Table {
     of_user: HashMap<User, usize>,
     /// The same for each connection.
     of_owner: HashMap<Owner, usize>,
-    /// The time of the last [`Table::look`].
-    looked: Option<Instant>,
+    /// The time of the last [`Table::check`].
+    checked: Option<Instant>,
 }
 
 #[derive(Debug)]
@@ -88,7 +88,7 @@ impl Table {
             waiting: Vec::new(),
             of_user: HashMap::new(),
             of_owner: HashMap::new(),
-            looked: None,
+            checked: None,
         }
     }
 
@@ -146,12 +146,12 @@ impl Table {
     }
 
     /// Returns the slots that must be released for waiting clients. All waiting clients may call this as often as they
-    /// like: there is only one check in each [`LOOK`].
-    pub(super) fn look(&mut self, now: Instant) -> Vec<Id> {
-        if self.looked.is_some_and(|looked| now.saturating_duration_since(looked) < LOOK) {
+    /// like: there is only one check in each [`CHECK_INTERVAL`].
+    pub(super) fn check(&mut self, now: Instant) -> Vec<Id> {
+        if self.checked.is_some_and(|checked| now.saturating_duration_since(checked) < CHECK_INTERVAL) {
             return Vec::new();
         }
-        self.looked = Some(now);
+        self.checked = Some(now);
         std::iter::from_fn(|| self.displace(now)).collect()
     }
 

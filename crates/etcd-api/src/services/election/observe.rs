@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use bytes::Bytes;
-use etcd_proto::etcdserverpb::{RangeResponse, ResponseHeader};
+use etcd_proto::etcdserverpb::RangeResponse;
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::v3electionpb::{LeaderRequest, LeaderResponse};
 use etcd_watch::{Filters, Stream, Watch};
@@ -17,7 +17,7 @@ use crate::body::RequestBody;
 use crate::grpc::{Body, Call, Received, ResponseSender, receive, refuse};
 use crate::services::candidate::{WatchMessage, end_of, is_deletion, next, prefix, watch};
 
-/// Answers the call. The first message is the current leader, if there is one.
+/// Handles the call. The first message is the current leader, if there is one.
 pub(crate) async fn observe(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
     let begun = Instant::now();
     let ongoing = call.metrics.ongoing(call.rpc);
@@ -143,7 +143,6 @@ async fn send_leader(
 ) -> Result<(), Error> {
     // Watch streams in this process do not check permissions.
     call.replica.recheck_watch(&call.caller, &pair.key, b"").map_err(Error::through_client)?;
-    let mut header = Some(ResponseHeader { revision, ..ResponseHeader::default() });
-    call.fill(&mut header);
+    let header = Some(call.header(revision));
     sender.send(&LeaderResponse { header, kv: Some(pair) }).await
 }

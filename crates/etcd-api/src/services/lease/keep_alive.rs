@@ -31,7 +31,7 @@ const UNDER_WAY: usize = 16;
 /// Responses that are ready are passed to the connection together, up to about this size.
 const CHUNK: usize = 16 << 10;
 
-/// Answers a call.
+/// Handles a call.
 pub(crate) async fn keep_alive(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
     let ongoing = call.metrics.ongoing(call.rpc);
     let admitted = match call.admit(headers, false) {
@@ -82,8 +82,7 @@ async fn renew(call: Call, id: Result<i64, Status>) -> Result<LeaseKeepAliveResp
     let id = id?;
     // Created before the renewal, because clients conclude that the lease was still alive at the revision in the
     // header.
-    let mut header = None;
-    call.fill(&mut header);
+    let header = Some(call.header(0));
     let ttl = match call.replica.lease_renew(&call.caller, id).await {
         Err(Error::LeaseNotFound) => 0,
         outcome => outcome?,

@@ -35,13 +35,7 @@ pub(super) struct Encoder<'a> {
 
 impl<'a> Encoder<'a> {
     pub(super) fn new(session: &'a Session) -> Self {
-        let member_view = session.call.replica.member_view();
-        let header = ResponseHeader {
-            cluster_id: member_view.cluster_id.get(),
-            member_id: member_view.member_id.get(),
-            revision: -1,
-            raft_term: member_view.term,
-        };
+        let header = session.call.header(-1);
         Self { session, header, field: BytesMut::with_capacity(HEADER_BYTES) }
     }
 

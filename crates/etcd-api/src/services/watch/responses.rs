@@ -25,7 +25,7 @@ use crate::rpc::Rpc;
 /// The approximate size of the chunks that are passed to the connection.
 const CHUNK: usize = 32 << 10;
 
-/// Answers a watch call. A separate task reads the requests, so they do not wait while responses wait for the client.
+/// Handles a watch call. A separate task reads the requests, so they do not wait while responses wait for the client.
 pub(crate) async fn watch(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
     let ongoing = call.metrics.ongoing(call.rpc);
     let session = match call.admit(headers, false).and_then(|()| Session::begin(call)) {
@@ -88,7 +88,7 @@ struct Responses {
 
 impl Responses {
     /// Waits while the client has too much unread data. Meanwhile, the events stay in the hub, which limits their size.
-    fn poll_room(&mut self, context: &mut Context<'_>) -> Poll<()> {
+    fn poll_capacity(&mut self, context: &mut Context<'_>) -> Poll<()> {
         if self.capacity.is_none() && etcd_http::has_capacity() {
             return Poll::Ready(());
         }
@@ -103,7 +103,7 @@ impl Responses {
     /// Returns the next bytes.
     fn poll_chunk(&mut self, context: &mut Context<'_>) -> Poll<Result<Bytes, Status>> {
         if self.batch.is_empty() {
-            ready!(self.poll_room(context));
+            ready!(self.poll_capacity(context));
             ready!(self.session.poll(&mut self.waker.context(context), &mut self.batch))?;
         }
         let begun = Instant::now();

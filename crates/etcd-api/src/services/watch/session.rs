@@ -182,12 +182,12 @@ impl Session {
                 Ok(()) = auth_revision.changed() => self.stream.wake(),
                 () = self.memory.ended().cancelled() => return Error::TooManyRequests.into(),
                 () = &mut lost, if self.call.needs_leader => return Error::NoLeader.into(),
-                () = tokio::time::sleep(interval) => self.tell_progress(),
+                () = tokio::time::sleep(interval) => self.request_progress(),
             }
         }
     }
 
-    fn tell_progress(&self) {
+    fn request_progress(&self) {
         let begun = Instant::now();
         let mut due = Vec::new();
         for (id, is_idle) in self.idle.lock().iter_mut() {
@@ -196,7 +196,7 @@ impl Session {
             }
         }
         due.into_iter().for_each(|id| self.stream.request_progress(id));
-        self.call.metrics.watches().told_progress(begun.elapsed());
+        self.call.metrics.watches().requested_progress(begun.elapsed());
     }
 
     /// Returns the configured interval plus up to 10 %, so that not all streams send at the same time after a
@@ -251,12 +251,12 @@ fn watch(create: WatchCreateRequest) -> Watch {
 /// # Source
 /// etcd `server/etcdserver/api/v3rpc/watch.go` recvLoop.
 fn rejection(error: &Error) -> Cow<'static, str> {
-    let told = match error {
+    let shown = match error {
         Error::InvalidAuthToken | Error::AuthOldRevision | Error::UserEmpty => error,
         _ => &Error::PermissionDenied,
     };
     // The names of these four codes are the same in Go.
-    format!("rpc error: code = {:?} desc = {told}", told.code()).into()
+    format!("rpc error: code = {:?} desc = {shown}", shown.code()).into()
 }
 
 fn end_status(end: End) -> Status {

@@ -58,8 +58,8 @@ impl Play {
         self.name(displaced)
     }
 
-    fn look(&mut self, ms: u64) -> Vec<&'static str> {
-        let displaced = self.table.look(self.at(ms));
+    fn check(&mut self, ms: u64) -> Vec<&'static str> {
+        let displaced = self.table.check(self.at(ms));
         displaced.into_iter().map(|id| self.name(Some(id))).collect()
     }
 
@@ -92,12 +92,12 @@ fn the_number_of_checks_does_not_depend_on_the_number_of_waiting_clients() {
     assert_eq!(play.request(0, &["a1", "b1", "c1"]), "+++");
     ["a1", "b1", "c1"].iter().for_each(|name| play.stalls(0, name));
     assert_eq!(play.request(5000, &["d1", "d2"]), "..");
-    assert_eq!(play.look(5000), ["c1", "b1"], "one slot for each waiting client");
+    assert_eq!(play.check(5000), ["c1", "b1"], "one slot for each waiting client");
     assert_eq!(play.request(5001, &["e1"]), ".");
     for _client in 0..100 {
-        assert!(play.look(5249).is_empty(), "all slots were checked a moment ago");
+        assert!(play.check(5249).is_empty(), "all slots were checked a moment ago");
     }
-    assert_eq!(play.look(5250), ["a1"]);
+    assert_eq!(play.check(5250), ["a1"]);
 }
 
 #[test]
