@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
-use crate::listeners::ClientPort;
+use crate::listeners::Port;
 use crate::process;
 use crate::settings::ClientSettings;
 use crate::start_error::StartError;
@@ -23,7 +23,7 @@ const MAX_WORKERS: usize = 8;
 
 /// The open client ports and their threads, before the engine exists.
 pub(crate) struct ClientPorts {
-    ports: Vec<(ServiceSet, ClientPort)>,
+    ports: Vec<(ServiceSet, Port)>,
     tls: MemberTls,
     options: etcd_http::Options,
     workers: Workers,
@@ -38,7 +38,7 @@ impl ClientPorts {
     /// [`StartError`] if traces cannot be sent, or if a thread cannot be started.
     pub(crate) fn new(
         settings: &ClientSettings,
-        ports: Vec<(ServiceSet, ClientPort)>,
+        ports: Vec<(ServiceSet, Port)>,
         tls: MemberTls,
         descriptors: usize,
     ) -> Result<Self, StartError> {
@@ -66,7 +66,7 @@ impl Clients {
         mut registry: Registry,
     ) -> Self {
         let replica = engine.replica();
-        let api_metrics = etcd_api::metrics::Metrics::register_as(&mut registry, settings.metrics_detail());
+        let api_metrics = etcd_api::metrics::Metrics::register_as(&mut registry, settings.metrics);
         etcd_api::metrics::register_member(&mut registry, Arc::clone(&replica));
         etcd_metrics::register_process(&mut registry);
         tls::register(&mut registry, ports.tls.clone());
@@ -74,7 +74,7 @@ impl Clients {
         #[cfg(feature = "v2")]
         let v2 = v2_router(&mut registry, engine);
 
-        let mut api = Api::new(replica, settings.api(), api_metrics, Arc::new(registry));
+        let mut api = Api::new(replica, settings.api.clone(), api_metrics, Arc::new(registry));
         #[cfg(feature = "v2")]
         if settings.enable_v2 {
             api = api.with_http(v2);
@@ -92,8 +92,7 @@ impl Clients {
     /// Serves clients until [`Clients::stop`].
     pub(crate) fn serve(&mut self) {
         let acceptor = self.ports.tls.client_acceptor(self.ports.options.max_connections);
-        for (services, ClientPort { listener, is_tls, is_plain, address, file }) in self.ports.ports.drain(..)
-        {
+        for (services, Port { listener, is_tls, is_plain, address, file }) in self.ports.ports.drain(..) {
             let (api, mut options) = (self.api.on(services).into_service(), self.ports.options.clone());
             options.tls = acceptor.clone().filter(|_| is_tls);
             options.allows_plain = is_plain;

@@ -27,21 +27,9 @@ pub enum ListenError {
     },
 }
 
-/// An open port for peers, or a unix socket.
+/// An open port or unix socket.
 #[derive(Debug)]
-pub(crate) struct PeerPort {
-    pub(crate) listener: Listener,
-    /// Whether the URL is an https or unixs URL.
-    pub(crate) is_tls: bool,
-    /// For the log.
-    pub(crate) address: String,
-    /// Removes the socket's file. Must be dropped after the listener.
-    pub(crate) file: Option<SocketFile>,
-}
-
-/// An open port or unix socket for clients.
-#[derive(Debug)]
-pub(crate) struct ClientPort {
+pub(crate) struct Port {
     pub(crate) listener: Listener,
     /// Whether one of the URLs is an https or unixs URL.
     pub(crate) is_tls: bool,
@@ -60,11 +48,10 @@ pub(crate) struct ClientPort {
 pub(crate) async fn bind_peers<'a>(
     urls: impl Iterator<Item = &'a Url>,
     options: ListenOptions,
-) -> Result<Vec<PeerPort>, ListenError> {
+) -> Result<Vec<Port>, ListenError> {
     let mut ports = Vec::new();
     for url in urls {
-        let (listener, address, file) = bind(url, options).await?;
-        ports.push(PeerPort { listener, is_tls: url.scheme().is_tls(), address, file });
+        ports.push(bind(url, options).await?);
     }
     Ok(ports)
 }
@@ -79,43 +66,41 @@ pub(crate) async fn bind_peers<'a>(
 pub(crate) async fn bind_clients<'a>(
     urls: impl Iterator<Item = &'a Url>,
     options: ListenOptions,
-) -> Result<Vec<ClientPort>, ListenError> {
+) -> Result<Vec<Port>, ListenError> {
     let mut ports = Vec::new();
     for url in urls {
         let place = (url.socket_path(), url.authority());
         let index = match ports.iter().position(|(known, _)| *known == place) {
             Some(index) => index,
             None => {
-                ports.push((place, bind_client(url, options).await?));
+                ports.push((place, bind(url, options).await?));
                 ports.len() - 1
             }
         };
-        let port: &mut ClientPort = &mut ports[index].1;
+        let port: &mut Port = &mut ports[index].1;
         port.is_tls |= url.scheme().is_tls();
         port.is_plain |= !url.scheme().is_tls();
     }
     Ok(ports.into_iter().map(|(_, port)| port).collect())
 }
 
-/// Opens a port. The caller sets the protocols that it accepts.
-async fn bind_client(url: &Url, options: ListenOptions) -> Result<ClientPort, ListenError> {
-    let (listener, address, file) = bind(url, options).await?;
-    Ok(ClientPort { listener, is_tls: false, is_plain: false, address, file })
-}
-
-/// Opens a port, or a socket with its file. Also returns the address for the log.
-async fn bind(
-    url: &Url,
-    options: ListenOptions,
-) -> Result<(Listener, String, Option<SocketFile>), ListenError> {
+/// Opens a port, or a socket with its file.
+async fn bind(url: &Url, options: ListenOptions) -> Result<Port, ListenError> {
+    let is_tls = url.scheme().is_tls();
     if let Some(path) = url.socket_path() {
         let (listener, file) =
             file::open(&path).map_err(|cause| ListenError::File { path: path.clone(), cause })?;
-        return Ok((listener.into(), path, Some(file)));
+        return Ok(Port {
+            listener: listener.into(),
+            is_tls,
+            is_plain: !is_tls,
+            address: path,
+            file: Some(file),
+        });
     }
     let listener = listen(&Address::of_url(url.host(), url.port().unwrap_or_default()), options).await?;
     let address = listener.local_addr().map(|address| address.to_string()).unwrap_or_default();
-    Ok((listener.into(), address, None))
+    Ok(Port { listener: listener.into(), is_tls, is_plain: !is_tls, address, file: None })
 }
 
 #[cfg(test)]

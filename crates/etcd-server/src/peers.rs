@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::listeners::PeerPort;
+use crate::listeners::Port;
 use crate::tls::MemberTls;
 
 /// Settings of the connections between members.
@@ -80,16 +80,11 @@ pub(crate) struct Peers {
 
 impl Peers {
     /// Serves the peer ports until [`Peers::drain`].
-    pub(crate) fn serve(
-        settings: &PeerSettings,
-        ports: Vec<PeerPort>,
-        tls: &MemberTls,
-        engine: &Engine,
-    ) -> Self {
+    pub(crate) fn serve(settings: &PeerSettings, ports: Vec<Port>, tls: &MemberTls, engine: &Engine) -> Self {
         let (mut tasks, drain) = (JoinSet::new(), CancellationToken::new());
         let routes = Routes(engine.peer_routes());
         let secure = tls.secure_peer_port(settings.port());
-        for PeerPort { listener, is_tls, address, file } in ports {
+        for Port { listener, is_tls, address, file, .. } in ports {
             info!(address, is_tls, "serving peer traffic");
             let options = if is_tls { secure.clone() } else { settings.port() };
             let (routes, drain) = (routes.clone(), drain.clone());

@@ -4,7 +4,7 @@ use etcd_api::ServiceSet;
 use etcd_membership::Urls;
 use etcd_net::ListenOptions;
 
-use crate::listeners::{ClientPort, ListenError, PeerPort, bind_clients, bind_peers};
+use crate::listeners::{ListenError, Port, bind_clients, bind_peers};
 
 /// The listen URLs, by purpose.
 #[derive(Debug)]
@@ -18,8 +18,8 @@ pub(crate) struct PortSettings {
 
 /// Open ports that are not served yet.
 pub(crate) struct Ports {
-    pub(crate) peers: Vec<PeerPort>,
-    pub(crate) clients: Vec<(ServiceSet, ClientPort)>,
+    pub(crate) peers: Vec<Port>,
+    pub(crate) clients: Vec<(ServiceSet, Port)>,
 }
 
 impl Ports {

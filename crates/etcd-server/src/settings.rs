@@ -9,6 +9,7 @@ mod first_line;
 
 use std::time::Duration;
 
+use etcd_api::metrics::Detail;
 use etcd_config::{AutoCompaction, Config};
 use etcd_replica::{CorruptionChecks, Retention, TaskOptions};
 
@@ -238,22 +239,29 @@ impl Settings {
             strict_reconfig_check: *strict_reconfig_check,
             tasks,
         };
+        let mut api = etcd_api::Options::default();
+        api.max_request_bytes = *max_request_bytes;
+        api.max_txn_ops = *max_txn_ops;
+        api.gateway = *enable_grpc_gateway;
+        api.stops_serving_to_defragment = has_gate("StopGRPCServiceOnDefrag");
+        api.cors.clone_from(cors);
+        api.host_whitelist.clone_from(host_whitelist);
+        api.command_line = etcd_telemetry::command_line();
+        api.warning_unary_request_duration = *warning_unary_request_duration;
+        api.election_timeout = *election_timeout;
+        if let Some(interval) = clients::watch_progress_interval(*watch_progress_notify_interval) {
+            api.watch_progress_interval = interval;
+        }
         let clients = ClientSettings {
-            max_request_bytes: *max_request_bytes,
-            max_txn_ops: *max_txn_ops,
-            gateway: *enable_grpc_gateway,
-            stops_serving_to_defragment: has_gate("StopGRPCServiceOnDefrag"),
+            api,
+            http2: clients::http2(
+                *max_concurrent_streams,
+                *grpc_keepalive_min_time,
+                *grpc_keepalive_interval,
+                *grpc_keepalive_timeout,
+            ),
             enable_v2: *enable_v2,
-            cors: cors.clone(),
-            host_whitelist: host_whitelist.clone(),
-            warning_unary_request_duration: *warning_unary_request_duration,
-            election_timeout: *election_timeout,
-            watch_progress_interval: clients::watch_progress_interval(*watch_progress_notify_interval),
-            max_concurrent_streams: *max_concurrent_streams,
-            keepalive_min_time: *grpc_keepalive_min_time,
-            keepalive_interval: *grpc_keepalive_interval,
-            keepalive_timeout: *grpc_keepalive_timeout,
-            extensive_metrics: metrics == "extensive",
+            metrics: if metrics == "extensive" { Detail::Extensive } else { Detail::Basic },
             enable_pprof: *enable_pprof,
             gates,
             tracing: tracing.clone(),

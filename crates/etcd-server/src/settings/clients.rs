@@ -24,70 +24,40 @@ const IDLE_FOR: Duration = Duration::from_secs(10);
 /// Settings of the client side.
 #[derive(Debug)]
 pub(crate) struct ClientSettings {
-    pub(crate) max_request_bytes: usize,
-    pub(crate) max_txn_ops: usize,
-    pub(crate) gateway: bool,
+    pub(crate) api: etcd_api::Options,
+    pub(crate) http2: Http2Options,
     /// Always `false` in a build without the v2 API.
     #[cfg_attr(not(feature = "v2"), expect(dead_code, reason = "there is no v2 API"))]
     pub(crate) enable_v2: bool,
-    /// The gate `StopGRPCServiceOnDefrag`.
-    pub(crate) stops_serving_to_defragment: bool,
-    pub(crate) cors: Vec<String>,
-    pub(crate) host_whitelist: Vec<String>,
-    pub(crate) warning_unary_request_duration: Duration,
-    pub(crate) election_timeout: Duration,
-    /// `None` for the default.
-    pub(crate) watch_progress_interval: Option<Duration>,
-    pub(crate) max_concurrent_streams: u32,
-    /// The value of the flag. Zero means the default of gRPC.
-    pub(crate) keepalive_min_time: Duration,
-    pub(crate) keepalive_interval: Duration,
-    pub(crate) keepalive_timeout: Duration,
-    pub(crate) extensive_metrics: bool,
+    pub(crate) metrics: Detail,
     pub(crate) enable_pprof: bool,
     pub(crate) gates: Vec<FeatureGate>,
     pub(crate) tracing: Tracing,
 }
 
 impl ClientSettings {
-    pub(crate) fn api(&self) -> etcd_api::Options {
-        let mut options = etcd_api::Options::default();
-        options.max_request_bytes = self.max_request_bytes;
-        options.max_txn_ops = self.max_txn_ops;
-        options.gateway = self.gateway;
-        options.stops_serving_to_defragment = self.stops_serving_to_defragment;
-        options.cors.clone_from(&self.cors);
-        options.host_whitelist.clone_from(&self.host_whitelist);
-        options.command_line = etcd_telemetry::command_line();
-        options.warning_unary_request_duration = self.warning_unary_request_duration;
-        options.election_timeout = self.election_timeout;
-        options.watch_progress_interval =
-            self.watch_progress_interval.unwrap_or(options.watch_progress_interval);
-        options
-    }
-
     /// Returns the options of the listeners. `descriptors` is the number of connections that the process may open.
     pub(crate) fn listeners(&self, descriptors: usize) -> etcd_http::Options {
         let defaults = etcd_http::Options::default();
         let max_connections = defaults.max_connections.min(descriptors);
         // Otherwise, a client with many idle connections would keep out all others.
         let when_full = WhenFull::Replace { idle_for: IDLE_FOR };
-        etcd_http::Options { http2: Some(self.http2()), max_connections, when_full, ..defaults }
+        etcd_http::Options { http2: Some(self.http2.clone()), max_connections, when_full, ..defaults }
     }
+}
 
-    fn http2(&self) -> Http2Options {
-        let pings = !self.keepalive_interval.is_zero() && !self.keepalive_timeout.is_zero();
-        let min_time = self.keepalive_min_time;
-        Http2Options {
-            max_concurrent_streams: self.max_concurrent_streams,
-            keep_alive_interval: pings.then_some(self.keepalive_interval),
-            keep_alive_timeout: self.keepalive_timeout,
-            keep_alive_min_time: Some(if min_time.is_zero() { GRPC_MIN_TIME } else { min_time }),
-        }
-    }
-
-    pub(crate) fn metrics_detail(&self) -> Detail {
-        if self.extensive_metrics { Detail::Extensive } else { Detail::Basic }
+/// Returns the options for the flags `--max-concurrent-streams` and `--grpc-keepalive-*`.
+pub(super) fn http2(
+    max_concurrent_streams: u32,
+    min_time: Duration,
+    interval: Duration,
+    timeout: Duration,
+) -> Http2Options {
+    Http2Options {
+        max_concurrent_streams,
+        keep_alive_interval: (!interval.is_zero() && !timeout.is_zero()).then_some(interval),
+        keep_alive_timeout: timeout,
+        keep_alive_min_time: Some(if min_time.is_zero() { GRPC_MIN_TIME } else { min_time }),
     }
 }
 

@@ -30,7 +30,7 @@ fn flags_reach_the_part_that_uses_them() {
     assert_eq!(settings.engine.raft(MemberId::new(1), 0).core.election_ticks, 20);
     let http2 = settings.clients.listeners(10).http2.unwrap();
     assert_eq!(http2.keep_alive_min_time, Some(Duration::from_secs(300)));
-    assert_eq!(settings.clients.api().watch_progress_interval, Duration::from_millis(100));
+    assert_eq!(settings.clients.api.watch_progress_interval, Duration::from_millis(100));
     assert_eq!(settings.disk.wal.max_wals, 3);
 }
 
