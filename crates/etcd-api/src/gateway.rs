@@ -7,7 +7,8 @@
 //! Wherever possible, responses are those of etcd 3.7.1.
 //!
 //! The conversion is written by hand. `prost-reflect` builds a tree of values for each message, so it cannot convert a large
-//! response while it arrives. The error texts of `serde_json` and `prost-reflect` are not those of Go, which scripts show to users.
+//! response while it arrives. The error texts of `serde_json` and `prost-reflect` are not those of Go, which scripts
+//! show to users.
 //!
 //! Source: etcd `api/etcdserverpb/rpc.proto` (paths), grpc-gateway `runtime` (statuses, errors, streams).
 

@@ -92,8 +92,9 @@ impl<T> Deferred<T> {
         Self { make: Box::new(make), has_changed: false, is_exclusive: false }
     }
 
-    /// Returns a response that `make` creates while no other one of this type is created. It gets its [`ExclusivePermit`] before it needs
-    /// any memory or thread. `make` gets `None` if the request comes from this process.
+    /// Returns a response that `make` creates while no other one of this type is created. It gets its
+    /// [`ExclusivePermit`] before it needs any memory or thread. `make` gets `None` if the request comes from this
+    /// process.
     pub fn exclusive(
         make: impl FnOnce(&CancelCheck<'_>, Option<ExclusivePermit>) -> Result<T, Error> + Send + 'static,
     ) -> Self {
