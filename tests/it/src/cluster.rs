@@ -13,14 +13,14 @@ use crate::{DEADLINE, assert_no_panic, server};
 #[derive(Debug)]
 pub struct TestCluster(Cluster);
 
-/// In milliseconds. The default is a second, but on a busy machine a member may wait longer than that for the
+/// The flag for members with peers, in milliseconds. The default is a second, but on a busy machine a member may wait longer than that for the
 /// processor or the disk. A test must not lose its leader because of that.
-const ELECTION_TIMEOUT: &str = "--election-timeout=3000";
+pub const ELECTION_TIMEOUT: &str = "--election-timeout=3000";
 
 /// Returns the options for a cluster of the server to test.
 #[must_use]
 pub fn cluster(members: usize) -> ClusterBuilder {
-    let builder = Cluster::builder(server()).members(members);
+    let builder = Cluster::builder(server()).members(members).deadline(DEADLINE);
     // A single member becomes the leader without an election timeout.
     if members > 1 { builder.argument(ELECTION_TIMEOUT) } else { builder }
 }

@@ -32,7 +32,7 @@ mod server;
 
 pub use binary::{discovery_service, etcdctl, etcdutl, is_go_3_4, peer_etcd, server};
 pub use browser::Browser;
-pub use cluster::{KeyHash, TestCluster, cluster, hash_kv, prepare, runtime, start};
+pub use cluster::{ELECTION_TIMEOUT, KeyHash, TestCluster, cluster, hash_kv, prepare, runtime, start};
 pub use ctl::{Ctl, Reply};
 pub use discovered::{DiscoveredMembers, debian_etcd};
 pub use etcd_testkit::{foreign, skip};

@@ -12,8 +12,8 @@ use etcd_testkit::{ProcessId, Signal, wait_until};
 
 use crate::{Scratch, server};
 
-/// Maximum time of each wait in these tests.
-pub const DEADLINE: Duration = Duration::from_secs(60);
+/// Maximum time of each wait in these tests. It only ends a test that has failed, so it is far above the usual times.
+pub const DEADLINE: Duration = Duration::from_secs(120);
 
 /// The server to test, started with any flags and variables. It is killed when this is dropped.
 ///

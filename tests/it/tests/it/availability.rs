@@ -1,7 +1,7 @@
 //! Calls that work while members are down.
 
 use std::os::unix::process::ExitStatusExt as _;
-use std::time::Duration;
+
 
 use etcd_client::{Client, ConnectOptions, Error, GetOptions};
 use etcd_it::{DEADLINE, TestCluster, cluster, is_go_3_4, runtime, start};
@@ -9,16 +9,9 @@ use etcd_testkit::wait_until;
 use tokio::runtime::Runtime;
 use tonic::Code;
 
-use crate::load::{connect, put_many, urls_without};
+use crate::load::{NO_QUORUM, connect, despite_elections, put_many, urls_without};
 
-/// Possible errors of a member without a quorum. All have the code UNAVAILABLE.
-const NO_QUORUM: [&str; 5] = [
-    "etcdserver: request timed out",
-    "etcdserver: request timed out, possibly due to previous leader failure",
-    "etcdserver: request timed out, possibly due to connection lost",
-    "etcdserver: leader changed",
-    "etcdserver: no leader",
-];
+
 
 pub(crate) fn assert_no_quorum<T: std::fmt::Debug>(what: &str, outcome: Result<T, Error>) {
     let Err(Error::GRpcStatus(status)) = outcome else { panic!("{what}: {outcome:?}") };
@@ -41,7 +34,8 @@ pub(crate) fn put_until_it_works(runtime: &Runtime, url: &str, key: &str) {
 
 pub(crate) fn read(runtime: &Runtime, url: &str, key: &str) -> Option<Vec<u8>> {
     runtime.block_on(async {
-        let response = connect(url).await.get(key, None).await.unwrap();
+        let get = |mut client: Client| async move { client.get(key, None).await };
+        let response = despite_elections(&connect(url).await, get).await;
         response.kvs().first().map(|kv| kv.value().to_vec())
     })
 }
@@ -145,24 +139,16 @@ fn a_member_without_quorum_serves_only_serializable_reads() {
 
 #[test]
 fn a_stopping_leader_transfers_leadership() {
-    const ELECTION: Duration = Duration::from_secs(20);
-    // If there is a new leader before the election timeout, the old leader has transferred the leadership.
-    let builder = cluster(3).argument("--election-timeout=20000").argument("--heartbeat-interval=100");
-    let mut cluster = start(builder);
+    let mut cluster = start(cluster(3));
+    cluster.wait_for_names();
     let leader = cluster.wait_for_leader().unwrap();
     let status = cluster.stop(leader).unwrap();
     assert!(status.code() == Some(0) || status.signal() == Some(15), "{status}");
-    let others: Vec<_> = (0..3).filter(|index| *index != leader).collect();
-    wait_until("a new leader before an election could make one", ELECTION - Duration::from_secs(1), || {
-        for index in &others {
-            let metrics = cluster.member(*index).probe().metrics().map_err(|error| error.to_string())?;
-            if metrics.is_leader() {
-                return Ok(());
-            }
-        }
-        Err("there is no new leader".to_owned())
-    })
-    .unwrap();
+    // The member logs this only if another one has become the leader while it was still running.
+    let finished = if is_go_3_4() { "finished leadership transfer" } else { "leadership transfer finished" };
+    let log = std::fs::read_to_string(cluster.member(leader).log()).unwrap();
+    assert!(log.contains(finished), "{log}");
+    assert_ne!(cluster.wait_for_leader().unwrap(), leader);
 }
 
 #[test]

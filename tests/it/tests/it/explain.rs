@@ -24,15 +24,24 @@ fn explain(ctl: &Ctl, more: &[&str]) -> (Option<i32>, Vec<String>) {
     (response.code, problems.filter(|text| !text.contains("was sometimes slow")).collect())
 }
 
-/// Waits until there is exactly one problem, with this text.
-fn expect(ctl: &Ctl, code: i32, expected: &str) {
-    let found = wait_until(expected, DEADLINE, || match explain(ctl, &["--command-timeout=3s"]) {
-        (Some(found), problems) if found == code && problems.len() == 1 && problems[0].contains(expected) => {
-            Ok(())
-        }
-        other => Err(format!("{other:?}")),
+/// Waits until the exit code and the problems are right. Members that do not respond within 3 s count as lost, which
+/// may happen to any member on a busy machine.
+fn wait_for(ctl: &Ctl, what: &str, is_right: impl Fn(Option<i32>, &[String]) -> bool) {
+    let found = wait_until(what, DEADLINE, || {
+        let (code, problems) = explain(ctl, &["--command-timeout=3s"]);
+        if is_right(code, &problems) { Ok(()) } else { Err(format!("{code:?} {problems:?}")) }
     });
     found.unwrap_or_else(|error| panic!("{error}"));
+}
+
+/// Waits until there is exactly one problem, with this text.
+fn expect(ctl: &Ctl, code: i32, expected: &str) {
+    wait_for(ctl, expected, |found, problems| {
+        // The disk of this machine may really be slow.
+        let is_ours = |text: &&String| text.contains(expected) || !text.contains("has a slow disk");
+        let problems: Vec<_> = problems.iter().filter(is_ours).collect();
+        found == Some(code) && problems.len() == 1 && problems[0].contains(expected)
+    });
 }
 
 fn ctl(cluster: &TestCluster) -> Ctl {
@@ -44,7 +53,7 @@ fn lost_members_and_alarms_are_named() {
     let mut cluster = start(cluster(3));
     cluster.wait_for_names();
     let ctl = ctl(&cluster);
-    assert_eq!(explain(&ctl, &[]).1, <[String; 0]>::default(), "a healthy cluster");
+    wait_for(&ctl, "a healthy cluster", |_, problems| problems.is_empty());
 
     let add = ["member", "add", "late", "--peer-urls=http://127.0.0.1:1", "--learner", "--write-out=json"];
     let added = wait_until("members that are connected long enough", DEADLINE, || {
@@ -59,13 +68,9 @@ fn lost_members_and_alarms_are_named() {
     cluster.kill(2).unwrap();
     expect(&ctl, 1, "warning: infra2 does not respond");
     cluster.kill(1).unwrap();
-    let (code, problems) = explain(&ctl, &["--command-timeout=3s"]);
     let quorum = "it needs 2 of its 3 members, and 1 can be reached";
-    assert!(
-        code == Some(2) && problems[0].starts_with("critical: the cluster accepts no writes"),
-        "{problems:?}"
-    );
-    assert!(problems[0].contains(quorum), "{problems:?}");
+    let is_quorum = |text: &String| text.starts_with("critical: the cluster accepts no writes") && text.contains(quorum);
+    wait_for(&ctl, quorum, |code, problems| code == Some(2) && problems.first().is_some_and(is_quorum));
     for member in [1, 2] {
         cluster.start(member).unwrap();
     }
@@ -100,9 +105,8 @@ fn slow_members_are_named() {
     failpoints.set("beforeApplyOneEntryNormal", "sleep(3600000)").unwrap();
     put_many(&runtime(), &cluster.client_urls()[leader..=leader], "k", 6000, 10);
     let ctl = Ctl::ours(&cluster.client_urls()[slow..=slow]);
-    let (code, problems) = explain(&ctl, &["--command-timeout=3s"]);
     let is_lag = |text: &String| text.starts_with(&name) && text.ends_with(" entries behind");
-    assert!(code == Some(1) && problems.iter().any(is_lag), "{code:?} {problems:?}");
+    wait_for(&ctl, "the lag", |code, problems| code == Some(1) && problems.iter().any(is_lag));
 }
 
 #[test]
@@ -117,7 +121,7 @@ fn addresses_certificates_and_quotas_are_checked() {
         format!("--cacert={}", certificates.client_ca.display()),
         format!("--cert={}", certificates.user.cert.display()),
         format!("--key={}", certificates.user.key.display()),
-        "--command-timeout=5s".to_owned(),
+        
     ];
     lone.spec.security = Security::Files(certificates);
     // No program listens on port 1.

@@ -1,18 +1,48 @@
 //! Sends many puts at the same time with the crate `etcd-client`.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use etcd_client::{Client, ConnectOptions};
+use etcd_client::{Client, ConnectOptions, Error};
 use etcd_it::{DEADLINE, TestCluster, is_go_3_4, runtime};
 use etcd_testkit::wait_until;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
+/// Possible errors of a member without a quorum. All have the code UNAVAILABLE.
+pub(crate) const NO_QUORUM: [&str; 5] = [
+    "etcdserver: request timed out",
+    "etcdserver: request timed out, possibly due to previous leader failure",
+    "etcdserver: request timed out, possibly due to connection lost",
+    "etcdserver: leader changed",
+    "etcdserver: no leader",
+];
+
 /// Connects a client to one member. Requests have a timeout, so that a test always gets a result.
 pub(crate) async fn connect(url: &str) -> Client {
-    let options = ConnectOptions::new().with_timeout(Duration::from_secs(20));
+    let options = ConnectOptions::new().with_timeout(DEADLINE);
     Client::connect([url], Some(options)).await.unwrap()
+}
+
+/// Sends a request, and sends it again while it fails with one of [`NO_QUORUM`]. Any other error fails the test.
+pub(crate) async fn despite_elections<T, F>(client: &Client, request: impl Fn(Client) -> F) -> T
+where
+    F: Future<Output = Result<T, Error>>,
+{
+    let begun = Instant::now();
+    loop {
+        match request(client.clone()).await {
+            Err(Error::GRpcStatus(status)) if NO_QUORUM.contains(&status.message()) => {
+                assert!(begun.elapsed() < DEADLINE, "{status}");
+            }
+            outcome => return outcome.unwrap(),
+        }
+    }
+}
+
+/// Waits until the member of `client` has applied all writes that are acknowledged.
+pub(crate) async fn read_barrier(client: &Client) {
+    despite_elections(client, |mut client| async move { client.get("any", None).await }).await;
 }
 
 /// Writes `<prefix>/0` … with values of `size` bytes, distributed over `urls`, many at the same time. All
@@ -40,10 +70,12 @@ pub(crate) fn put_many_through(
     runtime.block_on(async {
         let mut tasks = JoinSet::new();
         for task in 0..AT_ONCE {
-            let (mut client, prefix) = (clients[task % clients.len()].clone(), prefix.to_owned());
+            let (client, prefix) = (clients[task % clients.len()].clone(), prefix.to_owned());
             tasks.spawn(async move {
                 for number in (task..count).step_by(AT_ONCE) {
-                    client.put(format!("{prefix}/{number}"), vec![b'v'; size], None).await.unwrap();
+                    let key = &format!("{prefix}/{number}");
+                    let put = |mut client: Client| async move { client.put(&**key, vec![b'v'; size], None).await };
+                    despite_elections(&client, put).await;
                 }
             });
         }

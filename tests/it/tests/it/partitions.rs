@@ -7,7 +7,7 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
 use crate::availability::{assert_no_quorum, followers, put_until_it_works, read};
-use crate::load::connect;
+use crate::load::{connect, read_barrier};
 
 /// Returns the options for three members that soon notice the loss of their leader.
 fn members() -> ClusterBuilder {
@@ -84,10 +84,10 @@ fn a_leader_that_has_slept_returns_no_old_value() {
     let urls = cluster.client_urls();
     for round in 0..3 {
         let (leader, [one, _]) = followers(&mut cluster);
-        let mut clients: Vec<Client> = (0..READS).map(|_| runtime.block_on(connect(&urls[leader]))).collect();
-        for client in &mut clients {
-            runtime.block_on(client.get("key", None)).unwrap();
-        }
+        let clients: Vec<Client> = (0..READS).map(|_| runtime.block_on(connect(&urls[leader]))).collect();
+        for client in &clients {
+ runtime.block_on(read_barrier(client));
+ }
         cluster.pause(leader).unwrap();
         let key = format!("round {round}");
         put_until_it_works(&runtime, &urls[one], &key);

@@ -8,6 +8,9 @@ use etcd_it::{Running, Scratch, cluster, etcdctl, etcdutl, is_go_3_4, start};
 /// The second member of `cargo xtask cluster up`.
 const SECOND: &str = "127.0.0.1:2389";
 
+/// The defaults are too short for a busy machine.
+const TIMEOUTS: &str = "--dial-timeout=30s --command-timeout=30s";
+
 /// Returns the `etcdctl` commands of the section for newcomers.
 fn commands(readme: &str) -> Vec<&str> {
     let (_, section) = readme.split_once("## Two commands\n").expect("the section for newcomers");
@@ -30,7 +33,7 @@ fn the_first_commands_work() {
     // The default endpoint is the first member of `cargo xtask cluster up`.
     let shell = |line: &str| {
         let line = line.replace(SECOND, &urls[1]);
-        let script = format!("etcdctl() {{ \"$0\" --endpoints={} \"$@\"; }}; {line}", urls[0]);
+        let script = format!("etcdctl() {{ \"$0\" --endpoints={} {TIMEOUTS} \"$@\"; }}; {line}", urls[0]);
         let mut shell = Command::new("sh");
         shell.args(["-c", &script]).arg(etcdctl()).current_dir(scratch.path());
         shell

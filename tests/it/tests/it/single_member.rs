@@ -75,8 +75,9 @@ impl SingleMember {
             if !server.is_running() {
                 return Ok(false);
             }
-            match self.probe().health() {
-                Ok(true) => Ok(true),
+            // The member sets the cluster version soon after its start. Many responses depend on it.
+            match (self.probe().health(), self.probe().version()) {
+                (Ok(true), Ok(version)) if version.cluster != "not_decided" => Ok(true),
                 other => Err(format!("{other:?}")),
             }
         });

@@ -1,8 +1,8 @@
 //! Compares the commands of `etcdctl` for users and roles with those of Go's etcd: the output must be the
 //! same.
 
-use etcd_it::{Ctl, Reply, TestCluster, cluster, foreign, is_go_3_4, start};
-use etcd_testkit::Cluster;
+use etcd_it::{Ctl, DEADLINE, Reply, TestCluster, cluster, foreign, is_go_3_4, start};
+use etcd_testkit::{Cluster, wait_until};
 
 /// One command for each line. The text after `<` is the standard input.
 const SCRIPT: &[&str] = &[
@@ -142,20 +142,25 @@ fn run_script(ctl: &Ctl, urls: &[String]) -> Vec<(String, Reply)> {
             let words: Vec<&str> =
                 command.split(' ').map(|word| if word == "''" { "" } else { word }).collect();
             let response = ctl.run_with_input(&words, input);
-            if words == ["auth", "enable"] && response.code == Some(0) {
-                wait_for_auth(urls);
-            }
+            match (&words[..], response.code) {
+ ([.., "auth", "enable"], Some(0)) => read_everywhere(urls, &["--user=root:r00t-s3cret", "get", "a"]),
+ ([.., "auth", "disable"], Some(0)) => read_everywhere(urls, &["get", "a"]),
+ _ => {}
+ }
             ((*line).to_owned(), response)
         })
         .collect()
 }
 
-/// A member checks some commands without the others. So wait until each member knows that authentication is
-/// on.
-fn wait_for_auth(urls: &[String]) {
+/// A member checks some commands without the others. So wait until each member knows whether authentication is on.
+fn read_everywhere(urls: &[String], read: &[&str]) {
     for url in urls {
         let ctl = Ctl::new(&[url]).expect("etcdctl is installed");
-        let _said = ctl.ok(&["--user=root:r00t-s3cret", "get", "a"]);
+        let applied = wait_until("a member to apply the change", DEADLINE, || match ctl.run(read) {
+            Reply { code: Some(0), .. } => Ok(()),
+            refused => Err(refused.stderr),
+        });
+        applied.unwrap();
     }
 }
 

@@ -20,7 +20,7 @@ pub(crate) const ANN_PASSWORD: &str = "ann-s3cret";
 
 /// Connects a client that logs in.
 pub(crate) async fn connect_as(url: &str, user: &str, password: &str) -> Result<Client, Error> {
-    let options = ConnectOptions::new().with_timeout(Duration::from_secs(20)).with_user(user, password);
+    let options = ConnectOptions::new().with_timeout(etcd_it::DEADLINE).with_user(user, password);
     Client::connect([url], Some(options)).await
 }
 

@@ -11,7 +11,7 @@ mod v3;
 
 use std::time::Duration;
 
-use etcd_it::{DEADLINE, Ended, Scratch, Server};
+use etcd_it::{DEADLINE, ELECTION_TIMEOUT, Ended, Scratch, Server};
 use etcd_testkit::{MemberSpec, PeerMember, Probe, ReservedPort, Security, reserve_ports, wait_until};
 
 /// Maximum time for a response of a member.
@@ -52,7 +52,7 @@ impl Hosts {
         ]
         .into_iter()
         .flat_map(|(flag, value)| [flag.to_owned(), value])
-        .chain(more.iter().map(|word| (*word).to_owned()))
+        .chain([ELECTION_TIMEOUT].iter().chain(more).map(|word| (*word).to_owned()))
         .collect()
     }
 

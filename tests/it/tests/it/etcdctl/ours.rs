@@ -42,7 +42,7 @@ fn endpoints_that_are_dead_or_silent_fail_no_command() {
     assert_eq!(ctl.ok(&["get", "k"]), "k\n8\n");
 
     let alone = Ctl::ours(&[&dead]);
-    let response = alone.run(&["get", "k", "--command-timeout=1s"]);
+    let response = alone.run(&["get", "k", "--command-timeout=5s"]);
     let reason = format!("cannot connect to {dead}: connection refused\n");
     assert_eq!(
         (response.code, response.stderr),
@@ -67,17 +67,20 @@ fn our_etcdctl_speaks_tls() {
         .map(|path| path.to_str().unwrap().to_owned());
     let own = [format!("--cert={cert}"), format!("--key={key}")];
     let run = |trusted: &str, own: &[String]| {
-        let mut words = vec!["put", "k", "v", "--command-timeout=3s", trusted];
+        let mut words = vec!["put", "k", "v", trusted];
         words.extend(own.iter().map(String::as_str));
         ctl.run(&words)
     };
     assert_eq!(run(&format!("--cacert={ca}"), &own).stdout, "OK\n");
     assert_eq!(run("--insecure-skip-tls-verify", &own).stdout, "OK\n");
-    let refused = run(&format!("--cacert={other}"), &own);
-    assert!(
-        refused.code == Some(1) && refused.stderr.contains("x509: certificate signed by unknown authority"),
-        "{refused:?}"
-    );
+    // It prints the reason when its time is up. On a busy machine, it may have none by then.
+    let hasty = [&own[..], &["--command-timeout=1s".to_owned()]].concat();
+    material::until("the reason", || {
+        let refused = run(&format!("--cacert={other}"), &hasty);
+        assert_eq!(refused.code, Some(1), "{refused:?}");
+        let has_reason = refused.stderr.contains("x509: certificate signed by unknown authority");
+        if has_reason { Ok(()) } else { Err(refused.stderr) }
+    });
     let half = run(&format!("--cacert={ca}"), &own[..1]);
     let text = format!("Error: KeyFile and CertFile must both be present[key: , cert: {cert}]\n");
     assert_eq!((half.code, half.stderr), (Some(128), text));

@@ -9,7 +9,7 @@ use etcd_client::{Client, ConnectOptions, GetOptions};
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 
-use crate::load::wait_for_more;
+use crate::load::{connect, despite_elections, wait_for_more};
 
 const WRITERS: usize = 8;
 /// Timeout of a request. After it, the result is unknown.
@@ -107,10 +107,14 @@ pub(crate) fn value_of(key: &str) -> String {
 }
 
 async fn read_all(url: &str) -> BTreeMap<String, String> {
-    let mut client = Client::connect([url], None).await.unwrap();
+    let client = connect(url).await;
     // Linearizable, because another member may have acknowledged the last put. The data is still that of this member.
-    let options = GetOptions::new().with_prefix();
-    let response = client.get("writer", Some(options)).await.unwrap();
+    let get = |client: Client| async move {
+        // A fast server gets more keys than the default size allows.
+        let mut keys = client.kv_client().max_decoding_message_size(usize::MAX);
+        keys.get("writer", Some(GetOptions::new().with_prefix())).await
+    };
+    let response = despite_elections(&client, get).await;
     let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
     response.kvs().iter().map(|kv| (text(kv.key()), text(kv.value()))).collect()
 }

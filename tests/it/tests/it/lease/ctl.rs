@@ -14,7 +14,9 @@ fn grant_keep_alive_timetolive_list_and_revoke() {
     let cluster = start(cluster(3));
     for url in cluster.client_urls() {
         let Some(ctl) = Ctl::new(&[url]) else { return };
-        assert_eq!(ctl.ok(&["lease", "list"]), "found 0 leases\n");
+        // After this read, the member has applied the previous round.
+ assert_eq!(ctl.ok(&["get", "b"]), "");
+ assert_eq!(ctl.ok(&["lease", "list"]), "found 0 leases\n");
         let id = granted(&ctl.ok(&["lease", "grant", "600"]), 600);
         for key in ["b", "a"] {
             assert_eq!(ctl.ok(&["put", key, "v", &format!("--lease={id}")]), "OK\n");
@@ -45,7 +47,7 @@ fn grant_keep_alive_timetolive_list_and_revoke() {
 #[test]
 fn refusals() {
     const NOT_FOUND: &str = "etcdserver: requested lease not found";
-    let cluster = start(cluster(3).argument("--election-timeout=1000"));
+    let cluster = start(cluster(3));
     for url in cluster.client_urls() {
         let Some(ctl) = Ctl::new(&[url]) else { return };
         assert_eq!(ctl.error(&["lease", "revoke", "1234"]), format!("failed to revoke lease ({NOT_FOUND})"));
@@ -58,7 +60,7 @@ fn refusals() {
         assert_eq!((once.code, once.stderr.as_str()), (Some(2), format!("Error: {NOT_FOUND}\n").as_str()));
         let nothing = ctl.ok(&["get", "", "--prefix"]);
         assert_eq!(nothing, "");
-        // The minimum TTL is longer than an election timeout: three halves of a second, rounded up.
-        granted(&ctl.ok(&["lease", "grant", "1"]), 2);
+        // The minimum TTL is longer than an election timeout: three halves of its 3 s, rounded up.
+        granted(&ctl.ok(&["lease", "grant", "1"]), 5);
     }
 }

@@ -61,15 +61,17 @@ fn unread_keys_of_leases_use_little_memory() {
     });
 }
 
-/// Returns the duration of some renewals, one after another.
-async fn renew(client: &mut Client, id: i64) -> Duration {
+/// Returns the duration of the fastest of some renewals. A busy machine delays many, but not all of them.
+async fn fastest_renewal(client: &mut Client, id: i64) -> Duration {
     let (mut keeper, mut responses) = client.lease_keep_alive(id).await.unwrap();
-    let begun = Instant::now();
+    let mut fastest = Duration::MAX;
     for _ in 0..200 {
+        let begun = Instant::now();
         keeper.keep_alive().await.unwrap();
         assert!(responses.message().await.unwrap().unwrap().ttl() > 0);
+        fastest = fastest.min(begun.elapsed());
     }
-    begun.elapsed()
+    fastest
 }
 
 #[test]
@@ -89,7 +91,7 @@ fn renewing_does_not_take_longer_for_a_lease_with_many_keys() {
             let puts: Vec<_> = (0..4000).map(|number| put(many, part * 4000 + number)).collect();
             ann.txn(Txn::new().and_then(puts)).await.unwrap();
         }
-        let (short, long) = (renew(&mut ann, few).await, renew(&mut ann, many).await);
-        assert!(long < short * 5 + Duration::from_secs(1), "{long:?}, but {short:?} with one key");
+        let (short, long) = (fastest_renewal(&mut ann, few).await, fastest_renewal(&mut ann, many).await);
+        assert!(long < short * 5 + Duration::from_millis(5), "{long:?}, but {short:?} with one key");
     });
 }

@@ -14,7 +14,7 @@ fn a_waiting_call_survives_the_expiry_of_its_token() {
         eprintln!("NOT TESTED: 3.4 ends the call, but keeps its key");
         return;
     }
-    let cluster = start(cluster(1).argument("--auth-token-ttl=5").argument("--bcrypt-cost=4"));
+    let cluster = start(cluster(1).argument("--auth-token-ttl=10").argument("--bcrypt-cost=4"));
     runtime().block_on(async {
         let url = cluster.client_urls().remove(0);
         set_up(&url).await;

@@ -1,7 +1,7 @@
 //! Too large responses, and clients that do not read their responses.
 
 use bytes::Bytes;
-use etcd_it::{DEADLINE, TestCluster, cluster, is_go_3_4, runtime, start};
+use etcd_it::{ TestCluster, cluster, is_go_3_4, runtime, start};
 use etcd_proto::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 use etcd_proto::etcdserverpb::request_op::Request;
@@ -150,9 +150,8 @@ fn unread_ranges_do_not_block_other_clients() {
             unread.push(idle.range_stream(all()).await.unwrap().into_inner());
         }
         let mut client = Client::connect(&cluster).await.0;
-        // The timeout is two seconds. Real clients use at least five.
-        let listed = tokio::time::timeout(DEADLINE / 4, client.range(all())).await;
-        assert_eq!(listed.expect("others do not wait").unwrap().into_inner().count, 100);
+        // If the streams kept their slots, the member would refuse this range after some seconds.
+ assert_eq!(client.range(all()).await.unwrap().into_inner().count, 100);
         drop(unread);
     });
 }

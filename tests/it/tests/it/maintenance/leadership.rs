@@ -122,7 +122,11 @@ fn a_downgrade_is_validated_started_and_canceled() {
         let mut response = ureq::get(&format!("{url}/downgrade/enabled")).call().unwrap();
         response.body_mut().read_to_string().unwrap()
     };
-    assert_eq!([asked(0), asked(1), asked(2)], ["true", "true", "true"]);
+    for member in 0..3 {
+ // The downgrade may have ended already, but only after the version was lowered.
+ let enabled = asked(member);
+ assert!(enabled == "true" || cluster.member(member).probe().version().unwrap().cluster == "3.6.0", "{enabled}");
+ }
     let lowered = cluster.wait("the cluster to be at 3.6", |members| {
         let versions: Vec<_> = members.iter().filter_map(|member| member.probe().version().ok()).collect();
         let low = versions.len() == 3 && versions.iter().all(|version| version.cluster == "3.6.0");

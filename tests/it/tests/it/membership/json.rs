@@ -12,7 +12,7 @@ use crate::v2::http::send_as;
 fn a_member_is_added_updated_promoted_and_removed() {
     let hosts = Hosts::new(2);
     let initial = format!("--initial-cluster=infra0={}", hosts.specs[0].peer_url());
-    let mut first = hosts.start(0, &[&initial, "--strict-reconfig-check=false", "--election-timeout=3000"]);
+    let mut first = hosts.start(0, &[&initial, "--strict-reconfig-check=false"]);
     hosts.wait_for_health(0, &mut first);
     let post = |call: &str, body: &Value| {
         let url = format!("{}/v3/cluster/member/{call}", hosts.specs[0].client_url());

@@ -79,7 +79,7 @@ fn a_member_without_its_data_is_replaced() {
 
     let scratch = etcd_it::Scratch::new();
     let mut arguments = specs[1].arguments(&specs, "etcd-testkit");
-    arguments.extend(["--initial-cluster-state=existing".into(), "--election-timeout=3000".into()]);
+    arguments.extend(["--initial-cluster-state=existing".into(), etcd_it::ELECTION_TIMEOUT.into()]);
     let _server = etcd_it::Server::start(&scratch, arguments);
     let joined = etcd_testkit::wait_until("the new member to serve", etcd_it::DEADLINE, || {
         match members.member(1).probe().health() {

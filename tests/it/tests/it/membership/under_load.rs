@@ -12,7 +12,7 @@ fn under_load(members: usize, steps: impl FnOnce(&mut Mixed, &Writers)) {
         return;
     }
     let runtime = runtime();
-    let mut cluster = Mixed::of_this_server(members, &["--election-timeout=3000".to_owned()]);
+    let mut cluster = Mixed::of_this_server(members);
     let writers = Writers::start(&runtime, cluster.urls());
     write_to_all(&cluster, &writers);
     steps(&mut cluster, &writers);

@@ -66,5 +66,5 @@ fn an_event_is_counted_for_each_watcher_that_gets_it() {
             assert_eq!(watch.message().await.unwrap().unwrap().events().len(), 1);
         }
     });
-    assert_eq!(cluster.metric(0, "etcd_debugging_mvcc_events_total"), 3.0);
+    assert_eq!(cluster.wait_for_metric(0, "etcd_debugging_mvcc_events_total", |count| count >= 3.0), 3.0);
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use etcd_it::{Ctl, is_go_3_4, runtime};
-use etcd_testkit::Signal;
+use etcd_it::{Ctl, DEADLINE, is_go_3_4, runtime};
+use etcd_testkit::{Probe, Signal, wait_until};
 
 use crate::discovery::Hosts;
 use crate::load::connect;
@@ -59,7 +59,7 @@ fn events_have_the_texts_of_etcd() {
     for setting in [
         r#""name":"infra0""#,
         r#""snapshot-count":5"#,
-        r#""election-timeout":"1s""#,
+        r#""election-timeout":"3s""#,
         r#""v2-deprecation":"write-only""#,
     ] {
         assert!(settings.contains(setting), "{setting} is not in {settings}");
@@ -89,6 +89,12 @@ fn a_request_without_a_quorum_is_logged_with_the_step_that_did_not_end() {
         // The client cancels the write. The server ends the reads.
         let put = tokio::time::timeout(Duration::from_secs(2), client.put("key", "value", None)).await;
         assert!(put.is_err(), "{put:?}");
+        // A leader would look up the lease itself.
+        let alone = wait_until("the member to have no leader", DEADLINE, || match Probe::of(&hosts.specs[0]).metrics() {
+            Ok(metrics) if !metrics.has_leader() => Ok(()),
+            other => Err(format!("{:?}", other.err())),
+        });
+        alone.unwrap();
         let mut leases = client.lease_client();
         let (read, lease) = tokio::join!(client.get("key", None), leases.time_to_live(1, None));
         assert!(read.is_err() && lease.is_err(), "{read:?} {lease:?}");

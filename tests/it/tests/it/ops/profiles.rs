@@ -3,7 +3,8 @@
 use std::io::Read as _;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use etcd_it::is_go_3_4;
+use etcd_it::{DEADLINE, is_go_3_4};
+use etcd_testkit::wait_until;
 
 use crate::single_member::SingleMember;
 
@@ -21,27 +22,35 @@ fn texts(profile: &[u8]) -> String {
     String::from_utf8_lossy(&message).into_owned()
 }
 
-#[test]
-fn cpu_profiles_name_the_functions_of_the_server() {
-    let lone = SingleMember::new();
-    let _server = lone.start_with(&["--enable-pprof"]);
+/// Returns the strings of a CPU profile of one second, in which the member writes its metrics.
+fn cpu_profile(lone: &SingleMember) -> String {
     let is_done = AtomicBool::new(false);
     let (status, profile) = std::thread::scope(|scope| {
-        // Work that the profile can show.
         scope.spawn(|| {
             while !is_done.load(Ordering::Relaxed) {
-                let _page = get(&lone, "/metrics");
+                let _page = get(lone, "/metrics");
             }
         });
-        let profile = get(&lone, "/debug/pprof/profile?seconds=1");
+        let profile = get(lone, "/debug/pprof/profile?seconds=1");
         is_done.store(true, Ordering::Relaxed);
         profile
     });
     assert_eq!(status, 200, "{}", String::from_utf8_lossy(&profile));
-    let texts = texts(&profile);
-    for text in ["samples", "nanoseconds", if is_go_3_4() { "runtime." } else { "etcd_metrics::" }] {
-        assert!(texts.contains(text), "{text} is not in the profile");
-    }
+    texts(&profile)
+}
+
+#[test]
+fn cpu_profiles_name_the_functions_of_the_server() {
+    let lone = SingleMember::new();
+    let _server = lone.start_with(&["--enable-pprof"]);
+    let function = if is_go_3_4() { "runtime." } else { "etcd_metrics::" };
+    // On a busy machine, a second has few samples.
+    let sampled = wait_until(function, DEADLINE, || {
+        let texts = cpu_profile(&lone);
+        assert!(texts.contains("samples") && texts.contains("nanoseconds"), "{texts}");
+        if texts.contains(function) { Ok(()) } else { Err("it is not in the profile".to_owned()) }
+    });
+    sampled.unwrap();
 
     let (status, arguments) = get(&lone, "/debug/pprof/cmdline");
     assert_eq!(status, 200);

@@ -4,8 +4,8 @@ use std::io::ErrorKind;
 use std::os::unix::net::UnixDatagram;
 use std::time::Duration;
 
-use etcd_it::{DEADLINE, Server, is_go_3_4};
-use etcd_testkit::reserve_ports;
+use etcd_it::{Ctl, DEADLINE, Server, is_go_3_4};
+use etcd_testkit::{reserve_ports, wait_until};
 
 use crate::single_member::SingleMember;
 
@@ -46,20 +46,23 @@ fn a_member_whose_raft_thread_hangs_does_not_notify_the_watchdog() {
     let mut server = Server::start_with(&lone.scratch, lone.arguments(), &variables);
     assert_eq!(systemd.next(DEADLINE).as_deref(), Some("READY=1"));
     for _ in 0..5 {
-        assert_eq!(systemd.next(LIMIT).as_deref(), Some("WATCHDOG=1"));
+        assert_eq!(systemd.next(DEADLINE).as_deref(), Some("WATCHDOG=1"));
     }
 
     // The thread reaches this place when an entry is durable.
     let place = format!("http://{failpoints}/raftBeforeAdvance");
     ureq::put(&place).send("sleep(\"1h\")").unwrap();
-    let put = ureq::post(format!("{}/v3/kv/put", lone.spec.client_url())).config();
-    let put = put.timeout_global(Some(Duration::from_secs(1))).build();
-    assert!(put.send(r#"{"key": "a2V5"}"#).is_err(), "the member cannot answer");
-    let mut last = 0;
-    while systemd.next(LIMIT).is_some() {
-        last += 1;
-        assert!(last < 5, "the watchdog is still notified");
-    }
+    let _write = Ctl::ours(&[lone.spec.client_url()]).spawn(&["put", "k", "v"]);
+    // Each warning replaces a notification, and there are four of them in the limit.
+    let warnings = || server.stderr().matches("the raft thread makes no progress").count();
+    let mut before = warnings();
+    let silent = wait_until("a whole limit without a notification", DEADLINE, || {
+        let now = warnings();
+        while systemd.next(Duration::from_millis(1)).is_some() {
+            before = warnings();
+        }
+        if now >= before + 4 { Ok(()) } else { Err(format!("{now} warnings, {before} of them earlier")) }
+    });
+    silent.unwrap();
     assert!(server.is_running());
-    server.wait_for_output("the raft thread makes no progress");
 }

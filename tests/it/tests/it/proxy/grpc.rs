@@ -1,6 +1,6 @@
 //! `etcd grpc-proxy start` in front of a cluster.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use etcd_client::{Client, ConnectOptions, EventType, GetOptions, PutOptions, WatchOptions, WatchStream};
 use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, runtime, start};
@@ -39,13 +39,16 @@ fn put(value: &str) -> Vec<(EventType, String)> {
 
 #[test]
 fn etcdctl_works_as_with_a_member() {
-    let cluster = start(cluster(3));
+ let (mut cluster, runtime) = (start(cluster(3)), runtime());
     let proxy = proxy(&cluster, &[]);
     for ctl in controls(&[proxy.url()]) {
         assert_eq!(ctl.ok(&["put", "key", "1"]), "OK\n");
-        assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n1\n");
+        // The proxy may send a serializable read to any member.
+ cluster.equal_hashes(&runtime);
+ assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n1\n");
         assert_eq!(ctl.ok(&["put", "key", "2", "--prev-kv"]), "OK\nkey\n1\n");
-        assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n2\n", "the cache is up to date");
+        cluster.equal_hashes(&runtime);
+ assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n2\n", "the cache is up to date");
         let txn = "value(\"key\") = \"2\"\n\nput key 3\nget key\n\n\n";
         assert_eq!(ctl.run_with_input(&["txn"], txn).stdout, "SUCCESS\n\nOK\n\nkey\n3\n");
 
@@ -84,7 +87,7 @@ fn watchers_share_one_watch() {
             watches.push(watch(&proxy.url(), "key", None).await);
         }
         proxy.wait_for_metric("etcd_grpc_proxy_watchers_coalescing_total", 4.0);
-        assert_eq!(cluster.metric(0, "etcd_debugging_mvcc_watcher_total"), 1.0);
+        cluster.wait_for_metric(0, "etcd_debugging_mvcc_watcher_total", |count| count == 1.0);
         direct.put("key", "1", None).await.unwrap();
         for watch in &mut watches {
             assert_eq!(next(watch).await, put("1"));
@@ -208,7 +211,8 @@ fn a_member_that_hangs_does_not_block_watches() {
 /// Writes until a write is confirmed. Returns the number of writes that the store has.
 async fn wait_until_written(client: &mut Client, key: &str, value: &str) -> usize {
     let before = version(client, key).await;
-    for _ in 0..100 {
+    let begun = Instant::now();
+ while begun.elapsed() < DEADLINE {
         if client.put(key, value, None).await.is_ok() {
             return usize::try_from(version(client, key).await - before).unwrap();
         }
@@ -218,7 +222,8 @@ async fn wait_until_written(client: &mut Client, key: &str, value: &str) -> usiz
 }
 
 async fn version(client: &mut Client, key: &str) -> i64 {
-    for _ in 0..100 {
+    let begun = Instant::now();
+ while begun.elapsed() < DEADLINE {
         if let Ok(response) = client.get(key, None).await {
             return response.kvs().first().map_or(0, etcd_client::KeyValue::version);
         }

@@ -93,6 +93,8 @@ fn an_owned_key_is_read_without_the_members() {
 fn reads_are_never_stale() {
     const KEYS: [&str; 3] = ["a", "b", "c"];
     const DURATION: Duration = Duration::from_secs(10);
+ /// Requests of each client, however long they take.
+ const AT_LEAST: i64 = 10;
     let cluster = start(cluster(3));
     let proxies = [proxy(&cluster, &[PREFIX]), proxy(&cluster, &[PREFIX])];
     runtime().block_on(async {
@@ -105,14 +107,14 @@ fn reads_are_never_stale() {
                     let (mut client, newest) = (client.clone(), Arc::clone(&newest));
                     tasks.spawn(async move {
                         let mut reads = 0;
-                        while begun.elapsed() < DURATION {
+                        while begun.elapsed() < DURATION || reads <= AT_LEAST {
                             let expected = newest.load(Ordering::SeqCst);
                             let value = read(&mut client, key).await.parse().unwrap_or(0);
                             assert!(value >= expected, "{key} at proxy {number}: {value} after {expected}");
                             newest.fetch_max(value, Ordering::SeqCst);
                             reads += 1;
                         }
-                        assert!(reads > 10, "{key}: only {reads} reads");
+                        
                     });
                 }
             }
@@ -120,8 +122,7 @@ fn reads_are_never_stale() {
             let [mut first, mut second, mut direct] = clients(&cluster, &proxies).await;
             tasks.spawn(async move {
                 for number in 1.. {
-                    if begun.elapsed() > DURATION {
-                        assert!(number > 10, "{key}: only {number} writes");
+                    if begun.elapsed() > DURATION && number > AT_LEAST {
                         return;
                     }
                     let writer = if number % 2 == 0 { &mut first } else { &mut second };

@@ -58,11 +58,18 @@ fn the_page_of_metrics_is_up_to_date() {
     let mut secure = SingleMember::new();
     secure.spec.security = Security::Auto;
     let _server = secure.start();
-    let mut metrics = BTreeMap::new();
-    for probe in [Probe::of(first), Probe::of(second), secure.probe()] {
+    let (documented, mut metrics) = (include_str!("../../../../../docs/metrics.md"), BTreeMap::new());
+    let mut read_pages = || {
         let _checked = ureq::get(format!("{}/readyz", first.client_url())).call();
-        collect(probe.metrics().unwrap().text(), &mut metrics);
-    }
+        for spec in [first, second, &secure.spec] {
+            collect(Probe::with_timeout(spec, DEADLINE).metrics().unwrap().text(), &mut metrics);
+        }
+        let rows = documented.lines().take_while(|line| !line.starts_with("## "));
+        let mut names = rows.filter_map(|line| line.strip_prefix("| `")?.split('`').next());
+        names.find(|name| !metrics.contains_key(*name)).map_or(Ok(()), |name| Err(name.to_owned()))
+    };
+    // Events are counted after their effects. If a metric no longer exists, the comparison reports it.
+    let _missing = wait_until("the documented metrics", DEADLINE / 4, &mut read_pages);
     compare("metrics.md", &page(&metrics));
 }
 

@@ -6,8 +6,8 @@ use etcd_proto::etcdserverpb::WatchCreateRequest;
 use etcd_proto::etcdserverpb::watch_create_request::FilterType;
 use etcd_testkit::Cluster;
 
-use super::stream::{Stream, key, prefix, show_all};
-use crate::load::connect;
+use super::stream::{Stream, key, prefix, show, show_all};
+use crate::load::{connect, read_barrier};
 
 async fn put(client: &mut Client, key: &str, value: &str) -> i64 {
     client.put(key, value, None).await.unwrap().header().unwrap().revision()
@@ -64,10 +64,11 @@ fn events_are_complete_in_order_and_without_duplicates() {
             put(&mut client, "w/b", "4").await;
             put(&mut client, "w/b", "5").await;
             let mut seen = Vec::new();
-            for _ in 0..5 {
-                let response = stream.next().await;
-                seen.push(format!("{}: {}", response.watch_id, show_all(&response)));
-            }
+            // A watcher that is behind may get two revisions in one response.
+ while seen.len() < 5 {
+ let response = stream.next().await;
+ seen.extend(response.events.iter().map(|event| format!("{}: {}", response.watch_id, show(event))));
+ }
             seen.sort_unstable();
             let (four, five) = (revision + 1, revision + 2);
             assert_eq!(
@@ -97,8 +98,9 @@ fn previous_pairs_and_filters() {
     runtime().block_on(async {
         for url in cluster.client_urls() {
             let mut client = connect(&url).await;
-            let mut stream = Stream::open(&url).await;
-            let with = |filters: &[FilterType]| WatchCreateRequest {
+            read_barrier(&client).await;
+ let mut stream = Stream::open(&url).await;
+ let with = |filters: &[FilterType]| WatchCreateRequest {
                 filters: filters.iter().map(|filter| *filter as i32).collect(),
                 prev_kv: true,
                 ..key("k")
@@ -257,8 +259,8 @@ fn progress_is_sent_on_request_and_periodically() {
     runtime().block_on(async {
         for url in cluster.client_urls() {
             let mut client = connect(&url).await;
-            // This member may be behind. Read first, so that the new watcher gets no old events.
-            client.get("k", None).await.unwrap();
+            // This member may be behind, and the new watcher must get no old events.
+ read_barrier(&client).await;
             let mut stream = Stream::open(&url).await;
             stream.created(key("k")).await;
             stream.created(WatchCreateRequest { start_revision: 1, ..key("j") }).await;

@@ -27,7 +27,9 @@ pub(super) fn crash(load: &mut Load, case: &Case) -> usize {
         if load.cluster.has_ended(victim) {
             return Ok(());
         }
-        if case.role == Role::Leader && leads(&load.cluster, victim) == Some(false) {
+        // After an election, another member has the role. The first one must not end later.
+        let member = load.cluster.member(victim);
+        if has_role(&load.cluster, victim, case.role) == Some(false) && member.failpoints().clear(case.place).is_ok() {
             victim = choose(load, case.role);
             set(&load.cluster, victim, case.place);
         }
@@ -51,19 +53,19 @@ fn choose(load: &mut Load, role: Role) -> usize {
     let Load { cluster, random, .. } = load;
     let chosen = wait_until("a member for a failpoint", DEADLINE, || {
         let running = (0..3).filter(|member| cluster.member(*member).pid().is_some());
-        let fitting = running.filter(|member| match role {
-            Role::Any => true,
-            Role::Leader => leads(cluster, *member) == Some(true),
-            Role::Follower => leads(cluster, *member) == Some(false),
-        });
+        let fitting = running.filter(|member| has_role(cluster, *member, role) == Some(true));
         fitting.choose(random).ok_or_else(|| "there is none".to_owned())
     });
     chosen.unwrap()
 }
 
-/// Returns whether a member is the leader; `None` if it does not answer.
-fn leads(cluster: &TestCluster, member: usize) -> Option<bool> {
-    cluster.member(member).probe().metrics().ok().map(|metrics| metrics.is_leader())
+/// Returns whether a member has this role; `None` if that is unknown, because it does not respond.
+fn has_role(cluster: &TestCluster, member: usize, role: Role) -> Option<bool> {
+    if role == Role::Any {
+        return Some(true);
+    }
+    let leads = cluster.member(member).probe().metrics().ok()?.is_leader();
+    Some(leads == (role == Role::Leader))
 }
 
 /// Makes `victim` reach the failpoint. It may have ended already.
@@ -71,7 +73,10 @@ fn provoke(load: &mut Load, case: &Case, victim: usize) {
     match case.cause {
         Cause::Load => {}
         Cause::Start | Cause::Snapshot => {
-            load.cluster.kill(victim).unwrap();
+            // A slow member needs a snapshot without this restart.
+ if load.cluster.kill(victim).is_err() {
+ return;
+ }
             if case.cause == Cause::Snapshot {
                 load.clients.wait_for_responses(MISSED);
             }
