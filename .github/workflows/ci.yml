@@ -38,7 +38,7 @@ jobs:
       fail-fast: false
       matrix:
         command:
-          - cargo xtask dist --check
+          - cargo install --locked cargo-nextest --version 0.9.143 && bash .ci/install && cargo xtask dist --check
           - FUZZ_RUNS=1000000 cargo test --release --package etcd-fuzz
           - cargo install --locked cargo-deny --version 0.20.2 && cargo deny --workspace check advisories
     runs-on: ubuntu-24.04

@@ -61,6 +61,18 @@ pub fn is_go_3_4() -> bool {
     })
 }
 
+/// Returns whether the server to test has failpoints. Go's etcd 3.4 has none, and neither has a release:
+/// `cargo xtask dist --check` sets `ETCD_IT_NO_FAILPOINTS`. The caller must return then.
+#[must_use]
+#[expect(clippy::print_stderr, reason = "reports a skipped test")]
+pub fn has_failpoints() -> bool {
+    let has_some = !is_go_3_4() && std::env::var_os("ETCD_IT_NO_FAILPOINTS").is_none();
+    if !has_some {
+        eprintln!("NOT TESTED: the server was built without failpoints");
+    }
+    has_some
+}
+
 /// Returns the newer Go etcd that `cargo xtask peers` has fetched, for mixed clusters; `ETCD_PEER_BIN` names it. Its
 /// `etcdctl` and `etcdutl` are beside it.
 ///

@@ -30,7 +30,7 @@ mod scratch;
 mod seed;
 mod server;
 
-pub use binary::{discovery_service, etcdctl, etcdutl, is_go_3_4, peer_etcd, server};
+pub use binary::{discovery_service, etcdctl, etcdutl, has_failpoints, is_go_3_4, peer_etcd, server};
 pub use browser::Browser;
 pub use cluster::{ELECTION_TIMEOUT, KeyHash, TestCluster, cluster, hash_kv, prepare, runtime, start};
 pub use ctl::{Ctl, Reply};

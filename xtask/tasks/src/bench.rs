@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::Context as _;
 use clap::Args;
 
-use crate::{cargo, paths};
+use crate::{cargo, dist, paths};
 
 /// Measure the performance of a cluster, or compare it with another etcd.
 #[derive(Debug, Args)]
@@ -22,9 +22,8 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<ExitCode> {
     let mut command = cargo::cargo(&["run", "--release", "--package", "etcd-bench", "--manifest-path"]);
     command.arg(manifest).arg("--").args(&options.arguments);
     if needs_server(&options.arguments) && std::env::var_os("ETCD_BIN").is_none() {
-        eprintln!("building the release version of the server (fat LTO: this takes minutes)");
-        let [server] = cargo::build(["etcd"], "release", "")?;
-        command.env("ETCD_BIN", server);
+        eprintln!("building the server of a release (fat LTO: this takes minutes)");
+        command.env("ETCD_BIN", dist::build_server()?);
     }
     // Run in the user's directory, so that relative paths are correct.
     command.current_dir(std::env::current_dir()?);

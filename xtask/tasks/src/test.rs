@@ -1,6 +1,6 @@
 //! `cargo xtask test`: runs all tests. Needs only the Rust toolchain and a C compiler.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 
 use clap::Args;
@@ -10,6 +10,14 @@ use crate::{cargo, peers, skipped};
 
 /// The feature with which tests make a server fail.
 const FAILPOINTS: &str = "etcd-server/failpoints";
+
+/// The programs that tests run, the server first, and the variables that name them.
+const PROGRAMS: [(&str, &str); 4] = [
+    ("etcd", "ETCD_BIN"),
+    ("etcd-discovery-service", "ETCD_DISCOVERY_SERVICE_BIN"),
+    ("etcdctl", "ETCD_CTL_BIN"),
+    ("etcdutl", "ETCD_UTL_BIN"),
+];
 
 /// Run all tests; needs only the Rust toolchain and a C compiler, and no root.
 #[derive(Debug, Args)]
@@ -39,9 +47,9 @@ pub(crate) fn write_reference() -> anyhow::Result<ExitCode> {
     run_with(&options, &[("ETCD_IT_WRITE_REFERENCE", "1".into())])
 }
 
-fn run_with(options: &Options, variables: &[(&'static str, PathBuf)]) -> anyhow::Result<ExitCode> {
+fn run_with(options: &Options, more: &[(&'static str, PathBuf)]) -> anyhow::Result<ExitCode> {
     let mut steps = Steps::default();
-    let mut environment = variables.to_vec();
+    let mut environment = more.to_vec();
     let prepared = steps.run("build the binaries for the tests", || {
         environment.extend(prepare(options)?);
         Ok(())
@@ -75,6 +83,15 @@ pub(crate) fn add_to(steps: &mut Steps) {
     }
 }
 
+/// Runs the cluster tests with the programs in the directory of a release, except for the tests that need failpoints.
+pub(crate) fn check_release(release: &Path) -> anyhow::Result<()> {
+    let options = Options { server_profile: "dev".into(), package: Some("etcd-it".into()), arguments: Vec::new() };
+    let mut environment = vec![protoc()?, ("ETCD_IT_NO_FAILPOINTS", "1".into())];
+    environment.extend(variables(PROGRAMS.map(|(name, _)| release.join(name)))?);
+    let (runner, _doc) = commands(&options, has_nextest());
+    run_tests(with(&runner, &environment))
+}
+
 /// Runs a test runner, and then lists the tests that were skipped.
 fn run_tests(mut runner: Command) -> anyhow::Result<()> {
     let list = tempfile::NamedTempFile::new()?;
@@ -95,24 +112,27 @@ pub(crate) fn protoc() -> anyhow::Result<(&'static str, PathBuf)> {
 /// Builds the programs that tests find through environment variables.
 fn prepare(options: &Options) -> anyhow::Result<Vec<(&'static str, PathBuf)>> {
     let mut environment = vec![protoc()?];
-    let programs = ["etcd", "etcd-discovery-service", "etcdctl", "etcdutl"];
-    let [server, discovery_service, ctl, utl] = match (&options.package, options.server_profile.as_str()) {
+    let programs = PROGRAMS.map(|(name, _)| name);
+    let mut built = match (&options.package, options.server_profile.as_str()) {
         // The tests need most of it anyway.
         (None, "dev") => cargo::build_all(programs, FAILPOINTS, &environment)?,
         (_, profile) => cargo::build(programs, profile, FAILPOINTS)?,
     };
-    let server = std::env::var_os("ETCD_BIN").map_or(server, PathBuf::from);
-    environment.extend([
-        ("ETCD_BIN", server),
-        ("ETCD_DISCOVERY_SERVICE_BIN", discovery_service),
-        ("ETCD_CTL_BIN", ctl),
-        ("ETCD_UTL_BIN", utl),
-    ]);
+    if let Some(server) = std::env::var_os("ETCD_BIN") {
+        built[0] = server.into();
+    }
+    environment.extend(variables(built)?);
+    Ok(environment)
+}
+
+/// Returns the variables with which tests find [`PROGRAMS`] at these paths, and the etcd of `cargo xtask peers`.
+fn variables(paths: [PathBuf; 4]) -> anyhow::Result<Vec<(&'static str, PathBuf)>> {
+    let mut variables: Vec<_> = PROGRAMS.map(|(_, variable)| variable).into_iter().zip(paths).collect();
     if std::env::var_os("ETCD_PEER_BIN").is_none() {
         let peer = peers::find(&peers::directory(&crate::metadata::read()?)?);
-        environment.extend(peer.map(|path| ("ETCD_PEER_BIN", path)));
+        variables.extend(peer.map(|path| ("ETCD_PEER_BIN", path)));
     }
-    Ok(environment)
+    Ok(variables)
 }
 
 fn commands(options: &Options, nextest: bool) -> (Vec<String>, Vec<String>) {

@@ -1,6 +1,6 @@
 //! `etcdctl explain` on clusters with real problems.
 
-use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, is_go_3_4, peer_etcd, runtime, start};
+use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, has_failpoints, peer_etcd, runtime, start};
 use etcd_testkit::{Cluster, Leaf, Security, wait_until};
 use serde_json::Value;
 
@@ -84,8 +84,7 @@ fn lost_members_and_alarms_are_named() {
 
 #[test]
 fn slow_members_are_named() {
-    if is_go_3_4() {
-        eprintln!("NOT TESTED: etcd 3.4 was built without failpoints");
+    if !has_failpoints() {
         return;
     }
     let mut cluster = start(cluster(3));

@@ -20,7 +20,7 @@ const HOST: &str = "member.test";
 pub(super) fn run_in_empty_root(release: &Path, scratch: &Path) -> anyhow::Result<()> {
     let root = scratch.join("root");
     fs::create_dir_all(&root)?;
-    for (_, program) in PROGRAMS {
+    for program in PROGRAMS {
         copy(&release.join(program.name), &root.join(program.name))?;
         run(&root, program.name, &["--version"]).or_else(|_| run(&root, program.name, &["version"]))?;
     }

@@ -65,7 +65,7 @@ fn dependencies(metadata: &Value) -> anyhow::Result<BTreeSet<Dependency>> {
         array(&metadata["packages"]).into_iter().map(|package| (text(&package["id"]), package)).collect();
     let nodes: BTreeMap<String, Value> =
         array(&metadata["resolve"]["nodes"]).into_iter().map(|node| (text(&node["id"]), node)).collect();
-    let is_program = |package: &Value| PROGRAMS.iter().any(|(name, _)| package["name"] == *name);
+    let is_program = |package: &Value| PROGRAMS.iter().any(|program| package["name"] == program.package);
     let mut open: Vec<String> =
         packages.iter().filter(|(_, package)| is_program(package)).map(|(id, _)| id.clone()).collect();
     let mut seen = BTreeSet::new();

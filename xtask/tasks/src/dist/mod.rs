@@ -20,22 +20,23 @@ use crate::steps::check as succeed;
 /// A program of the release.
 struct Program {
     name: &'static str,
+    package: &'static str,
     /// For the first line of its manual page.
     about: &'static str,
 }
 
-/// The programs, each with the name of its cargo package.
-const PROGRAMS: [(&str, Program); 4] = [
-    ("etcd-server", Program { name: "etcd", about: "a member of a distributed key-value store" }),
-    ("etcdctl", Program { name: "etcdctl", about: "queries and manages an etcd cluster" }),
-    ("etcdutl", Program { name: "etcdutl", about: "works on the files of etcd while no server uses them" }),
-    (
-        "etcd-discovery-service",
-        Program {
-            name: "etcd-discovery-service",
-            about: "the service at which etcd members find each other",
-        },
-    ),
+const SERVER: Program =
+    Program { name: "etcd", package: "etcd-server", about: "a member of a distributed key-value store" };
+
+const PROGRAMS: [Program; 4] = [
+    SERVER,
+    Program { name: "etcdctl", package: "etcdctl", about: "queries and manages an etcd cluster" },
+    Program { name: "etcdutl", package: "etcdutl", about: "works on the files of etcd while no server uses them" },
+    Program {
+        name: "etcd-discovery-service",
+        package: "etcd-discovery-service",
+        about: "the service at which etcd members find each other",
+    },
 ];
 
 /// How much time is spent to make files smaller: 0 (none) to 9.
@@ -63,7 +64,7 @@ pub(crate) struct Options {
     /// Make no Debian packages
     #[arg(long)]
     skip_debian: bool,
-    /// Also run the programs in an empty root directory, as in an image made `FROM scratch`
+    /// Also run the programs in an empty root directory, as in an image made `FROM scratch`, and in the cluster tests
     #[arg(long)]
     check: bool,
 }
@@ -76,7 +77,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<ExitCode> {
     fs::create_dir_all(&output).with_context(|| format!("cannot create {}", output.display()))?;
     let binaries = match &options.binaries {
         Some(binaries) => binaries.clone(),
-        None => build::build(&output, &options.profile)?,
+        None => build::build(&PROGRAMS, &options.profile)?,
     };
     let scratch = tempfile::tempdir_in(&output)?;
     let (version, target) = (version()?, build::host()?);
@@ -89,6 +90,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<ExitCode> {
     if options.check {
         check::run_in_empty_root(&release, scratch.path())?;
         println!("the programs run in an empty root directory");
+ crate::test::check_release(&release)?;
     }
     let compression = Compression(options.compression);
     let mut files = vec![archive(&output, &name, compression)?];
@@ -110,12 +112,16 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
+/// Builds the server exactly as a release has it, and returns its path.
+pub(crate) fn build_server() -> anyhow::Result<PathBuf> {
+    Ok(build::build(&[SERVER], "release")?.join(SERVER.name))
+}
+
 /// Builds static programs without optimisation, and runs them in an empty root directory. Reuses the libraries that other
 /// checks have built.
 pub(crate) fn check_static() -> anyhow::Result<()> {
-    let output = paths::root().join("target/dist");
-    let binaries = build::build(&output, "dev")?;
-    let scratch = tempfile::tempdir_in(&output)?;
+    let binaries = build::build(&PROGRAMS, "dev")?;
+ let scratch = tempfile::tempdir_in(&binaries)?;
     check::run_in_empty_root(&binaries, scratch.path())
 }
 

@@ -18,7 +18,7 @@ const COMPLETED: [&str; 2] = ["etcdctl", "etcdutl"];
 /// Fills `directory` with the programs in `binaries` and all that belongs to them.
 pub(super) fn fill(directory: &Path, binaries: &Path, version: &str, target: &str) -> anyhow::Result<()> {
     fs::create_dir_all(directory.join("man"))?;
-    for (_, program) in PROGRAMS {
+    for program in PROGRAMS {
         let built = binaries.join(program.name);
         copy(&built, &directory.join(program.name))?;
         let page = man::page(&man::Page { name: program.name, about: program.about, version }, &built)?;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use etcd_client::WatchOptions;
-use etcd_it::{DEADLINE, cluster, is_go_3_4, runtime, start};
+use etcd_it::{DEADLINE, cluster, has_failpoints, runtime, start};
 use etcd_testkit::wait_until;
 
 use super::monitoring::dashboard_metrics;
@@ -15,7 +15,7 @@ const CONSTANT: [&str; 3] = ["etcd_cluster_version", "etcd_server_quota_backend_
 
 #[test]
 fn every_metric_of_the_dashboard_moves() {
-    if is_go_3_4() {
+    if !has_failpoints() {
         return;
     }
     let (mut cluster, runtime) = (start(cluster(3)), runtime());

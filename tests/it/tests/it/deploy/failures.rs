@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::time::Duration;
 
-use etcd_it::{Ctl, DEADLINE, Scratch, Server, TestCluster, cluster, is_go_3_4, runtime, server, start};
+use etcd_it::{Ctl, DEADLINE, Scratch, Server, TestCluster, cluster, has_failpoints, is_go_3_4, runtime, server, start};
 use etcd_testkit::{Leaf, MemberSpec, wait_until};
 
 use super::prometheus::{Alert, Fired, rules};
@@ -44,6 +44,9 @@ tests! {
     "EtcdNoBackup": only_members_get_snapshots,
 }
 
+/// The alert whose failure is made with a failpoint.
+const NEEDS_FAILPOINTS: &str = "EtcdLogSyncSlow";
+
 const QUOTA: i64 = 4 << 20;
 
 #[test]
@@ -56,7 +59,7 @@ fn every_alert_has_a_failure() {
 fn run(name: &str, failure: fn(Alert) -> Fired) {
     if is_go_3_4() {
         eprintln!("NOT TESTED: {name}: the alerts are for this server");
-    } else if let Some(alert) = Alert::named(name) {
+    } else if (name != NEEDS_FAILPOINTS || has_failpoints()) && let Some(alert) = Alert::named(name) {
         failure(alert);
     }
 }

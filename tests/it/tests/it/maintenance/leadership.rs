@@ -1,7 +1,7 @@
 //! Leadership transfers and downgrades.
 
 use etcd_client::{Client, DowngradeOptions, Error};
-use etcd_it::{Ctl, cluster, is_go_3_4, runtime, start};
+use etcd_it::{Ctl, cluster, has_failpoints, is_go_3_4, runtime, start};
 use tonic::Code;
 
 fn rejection<T: std::fmt::Debug>(outcome: Result<T, Error>) -> (Code, String) {
@@ -39,8 +39,7 @@ fn the_leader_transfers_leadership_to_a_voter() {
 
 #[test]
 fn a_leader_with_a_stalled_disk_hands_over() {
-    if is_go_3_4() {
-        eprintln!("NOT TESTED: etcd 3.4 was built without failpoints");
+    if !has_failpoints() {
         return;
     }
     let mut cluster = start(cluster(3));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use etcd_it::{Ctl, DEADLINE, cluster, is_go_3_4, runtime, start};
+use etcd_it::{Ctl, DEADLINE, cluster, has_failpoints, is_go_3_4, runtime, start};
 use etcd_testkit::wait_until;
 use serde_json::Value;
 
@@ -123,8 +123,7 @@ fn health_and_version() {
 /// In etcd 3.7.1, a log that hangs blocks linearizable reads, and no others (`tests/e2e/http_health_check_test.go`).
 #[test]
 fn a_single_member_whose_log_hangs_is_live_but_not_ready() {
-    if is_go_3_4() {
-        eprintln!("NOT TESTED: etcd 3.4 was built without failpoints");
+    if !has_failpoints() {
         return;
     }
     let mut cluster = start(cluster(1));

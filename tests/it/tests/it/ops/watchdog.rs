@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::os::unix::net::UnixDatagram;
 use std::time::Duration;
 
-use etcd_it::{Ctl, DEADLINE, Server, is_go_3_4};
+use etcd_it::{Ctl, DEADLINE, Server, has_failpoints};
 use etcd_testkit::{reserve_ports, wait_until};
 
 use crate::single_member::SingleMember;
@@ -29,8 +29,7 @@ impl Systemd {
 
 #[test]
 fn a_member_whose_raft_thread_hangs_does_not_notify_the_watchdog() {
-    if is_go_3_4() {
-        eprintln!("NOT TESTED: etcd 3.4 does not notify the watchdog");
+    if !has_failpoints() {
         return;
     }
     let lone = SingleMember::new();

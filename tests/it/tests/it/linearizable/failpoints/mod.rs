@@ -7,7 +7,7 @@ mod slow_reader;
 
 use std::collections::BTreeSet;
 
-use etcd_it::{cluster, is_go_3_4, start};
+use etcd_it::{cluster, has_failpoints, start};
 use etcd_testkit::ClusterBuilder;
 use rand::Rng as _;
 use rand::seq::IndexedRandom as _;
@@ -21,8 +21,7 @@ const PAIRS: usize = 5;
 
 /// Returns the options for members that often write snapshots, and compact in small steps.
 fn members() -> Option<ClusterBuilder> {
-    if is_go_3_4() {
-        eprintln!("NOT TESTED: failpoints: etcd 3.4 was built without them");
+    if !has_failpoints() {
         return None;
     }
     let flags = ["--snapshot-count=20", "--snapshot-catchup-entries=5", "--compaction-batch-limit=10"];
