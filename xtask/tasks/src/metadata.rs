@@ -1,23 +1,20 @@
 //! Reads the metadata of the workspace from cargo.
 
-use std::process::Stdio;
+use anyhow::Context as _;
+use cargo_metadata::{Metadata, MetadataCommand};
 
-use anyhow::{Context as _, bail};
-use serde_json::Value;
+use crate::paths;
 
-use crate::cargo::cargo;
+/// Returns the packages of this workspace, without their dependencies.
+pub(crate) fn read() -> anyhow::Result<Metadata> {
+    run(MetadataCommand::new().no_deps())
+}
 
-/// Returns the output of `cargo metadata` for the packages of this workspace.
-///
-/// # Errors
-/// If cargo fails, or its output is not JSON.
-pub(crate) fn read() -> anyhow::Result<Value> {
-    let output = cargo(&["metadata", "--format-version", "1", "--no-deps"])
-        .stderr(Stdio::inherit())
-        .output()
-        .context("cannot run cargo metadata")?;
-    if !output.status.success() {
-        bail!("`cargo metadata` failed");
-    }
-    serde_json::from_slice(&output.stdout).context("cannot read the output of cargo metadata")
+/// Returns all packages for a platform, such as `x86_64-unknown-linux-gnu`, and which of them use each other.
+pub(crate) fn resolve(platform: &str) -> anyhow::Result<Metadata> {
+    run(MetadataCommand::new().other_options(["--locked", "--filter-platform", platform].map(str::to_owned)))
+}
+
+fn run(command: &mut MetadataCommand) -> anyhow::Result<Metadata> {
+    command.current_dir(paths::root()).exec().context("`cargo metadata` failed")
 }

@@ -19,7 +19,7 @@ const PACKAGES: [&str; 2] = ["etcd-server", "etcd-client"];
 pub(crate) const SERVER_PACKAGE: &str = "etcd-server.deb";
 
 pub(crate) fn run() -> anyhow::Result<ExitCode> {
-    let directory = directory(&crate::metadata::read()?)?;
+    let directory = directory()?;
     if find(&directory).is_none() || !directory.join(SERVER_PACKAGE).is_file() {
         fetch(&directory).context("cannot fetch etcd from Debian")?;
     }
@@ -30,9 +30,8 @@ pub(crate) fn run() -> anyhow::Result<ExitCode> {
 }
 
 /// Returns the directory of the programs, whether they are there or not.
-pub(crate) fn directory(metadata: &serde_json::Value) -> anyhow::Result<PathBuf> {
-    let target = metadata["target_directory"].as_str().context("cargo names no target directory")?;
-    Ok(Path::new(target).join("peers"))
+pub(crate) fn directory() -> anyhow::Result<PathBuf> {
+ Ok(crate::metadata::read()?.target_directory.join("peers").into())
 }
 
 /// Returns the fetched server. `etcdctl` and `etcdutl` are beside it.

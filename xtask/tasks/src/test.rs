@@ -129,7 +129,7 @@ fn prepare(options: &Options) -> anyhow::Result<Vec<(&'static str, PathBuf)>> {
 fn variables(paths: [PathBuf; 4]) -> anyhow::Result<Vec<(&'static str, PathBuf)>> {
     let mut variables: Vec<_> = PROGRAMS.map(|(_, variable)| variable).into_iter().zip(paths).collect();
     if std::env::var_os("ETCD_PEER_BIN").is_none() {
-        let peer = peers::find(&peers::directory(&crate::metadata::read()?)?);
+        let peer = peers::find(&peers::directory()?);
         variables.extend(peer.map(|path| ("ETCD_PEER_BIN", path)));
     }
     Ok(variables)

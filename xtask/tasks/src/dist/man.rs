@@ -1,4 +1,7 @@
 //! Writes manual pages from the help texts of the programs, so that the two say the same.
+//!
+//! `clap_mangen` does not fit. It needs the definitions of the commands, so this tool would have to compile all programs,
+//! or each program would contain a writer of manual pages. And the help of the server is not written by clap.
 
 use std::path::Path;
 use std::process::Command;

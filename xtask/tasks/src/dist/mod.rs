@@ -128,10 +128,8 @@ pub(crate) fn check_static() -> anyhow::Result<()> {
 /// Returns the version of the server.
 fn version() -> anyhow::Result<String> {
     let metadata = crate::metadata::read()?;
-    let packages = metadata["packages"].as_array().context("no packages in the output of cargo metadata")?;
-    let server =
-        packages.iter().find(|package| package["name"] == "etcd-server").context("no etcd-server")?;
-    Ok(server["version"].as_str().context("etcd-server has no version")?.to_owned())
+    let server = metadata.packages.iter().find(|package| package.name == SERVER.package);
+    Ok(server.context("the workspace has no server")?.version.to_string())
 }
 
 /// Packs the directory `name`. The result depends on the files alone, not on their owner, order or time.

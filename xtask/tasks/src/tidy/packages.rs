@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use serde_json::Value;
+use cargo_metadata::{DependencyKind, Metadata, Target};
 
 /// One package of the workspace.
 #[derive(Debug, Clone)]
@@ -43,52 +43,39 @@ impl Package {
     }
 }
 
-pub(super) fn parse(metadata: &Value) -> anyhow::Result<Vec<Package>> {
-    let packages = metadata["packages"].as_array().context("no packages in the output of cargo metadata")?;
-    let root = Path::new(metadata["workspace_root"].as_str().context("no workspace in that output")?);
-    packages
-        .iter()
-        .map(|package| parse_package(root, package).context("a package without a name or a path"))
-        .collect()
-}
-
-fn parse_package(root: &Path, package: &Value) -> Option<Package> {
-    let targets = || package["targets"].as_array().into_iter().flatten();
-    let is = |target: &Value, kind: &str| {
-        target["kind"].as_array().into_iter().flatten().any(|word| word.as_str() == Some(kind))
+pub(super) fn parse(metadata: &Metadata) -> anyhow::Result<Vec<Package>> {
+    let parse = |package: &cargo_metadata::Package| {
+        let place = package.manifest_path.parent().and_then(|path| path.strip_prefix(&metadata.workspace_root).ok());
+        let defaults = package.features.get("default").map(Vec::as_slice).unwrap_or_default();
+        Ok(Package {
+            name: package.name.to_string(),
+            description: package.description.clone(),
+            place: place.with_context(|| format!("{} is outside of the workspace", package.name))?.to_string(),
+            manifest: package.manifest_path.clone().into(),
+            dependencies: package.dependencies.iter().map(Dependency::from).collect(),
+            has_library: package.targets.iter().any(Target::is_lib),
+            examples: package.targets.iter().filter(|target| target.is_example()).count(),
+            enables_failpoints: enables_failpoints(defaults, &package.dependencies),
+        })
     };
-    let manifest = PathBuf::from(package["manifest_path"].as_str()?);
-    let place = manifest.parent()?.strip_prefix(root).ok()?.display().to_string();
-    Some(Package {
-        name: package["name"].as_str()?.to_owned(),
-        description: package["description"].as_str().map(str::to_owned),
-        place,
-        manifest,
-        dependencies: package["dependencies"].as_array()?.iter().filter_map(parse_dependency).collect(),
-        has_library: targets().any(|target| is(target, "lib")),
-        examples: targets().filter(|target| is(target, "example")).count(),
-        enables_failpoints: enables_failpoints(package),
-    })
+    metadata.packages.iter().map(parse).collect()
 }
 
 /// Looks for `failpoints` in the default features, and in the features that normal dependencies ask for.
-fn enables_failpoints(package: &Value) -> bool {
-    let dependencies = package["dependencies"].as_array().into_iter().flatten();
-    let normal =
-        dependencies.filter(|dependency| dependency["kind"].is_null() && dependency["optional"] != true);
-    let requested = normal.map(|dependency| &dependency["features"]);
-    let features = requested.chain([&package["features"]["default"]]);
-    let mut names = features.filter_map(Value::as_array).flatten().filter_map(Value::as_str);
-    names.any(|name| name.ends_with("failpoints"))
+fn enables_failpoints(defaults: &[String], dependencies: &[cargo_metadata::Dependency]) -> bool {
+    let always = dependencies.iter().filter(|used| used.kind == DependencyKind::Normal && !used.optional);
+    always.flat_map(|used| &used.features).chain(defaults).any(|name| name.ends_with("failpoints"))
 }
 
-fn parse_dependency(dependency: &Value) -> Option<Dependency> {
-    Some(Dependency {
-        name: dependency["name"].as_str()?.to_owned(),
-        requirement: dependency["req"].as_str()?.to_owned(),
-        is_normal: dependency["kind"].is_null(),
-        is_internal: dependency["path"].is_string(),
-    })
+impl From<&cargo_metadata::Dependency> for Dependency {
+    fn from(dependency: &cargo_metadata::Dependency) -> Self {
+        Self {
+            name: dependency.name.clone(),
+            requirement: dependency.req.to_string(),
+            is_normal: dependency.kind == DependencyKind::Normal,
+            is_internal: dependency.path.is_some(),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -97,34 +84,28 @@ mod tests {
 
     #[test]
     fn failpoints_that_are_always_on_are_found() {
-        let dependency = |kind: Value, optional| {
-            let features = ["failpoints"];
-            let dependency = serde_json::json!({"kind": kind, "optional": optional, "features": features});
-            serde_json::json!({"features": {"failpoints": []}, "dependencies": [dependency]})
-        };
-        assert!(enables_failpoints(&dependency(Value::Null, false)));
-        assert!(!enables_failpoints(&dependency(Value::Null, true)));
-        assert!(!enables_failpoints(&dependency("dev".into(), false)));
-        let by_default = serde_json::json!({"features": {"default": ["etcd-failpoints/failpoints"]}});
-        assert!(enables_failpoints(&by_default));
+        let mut dependency = crate::metadata::read().unwrap().packages[0].dependencies[0].clone();
+        dependency.features = vec!["failpoints".to_owned()];
+        for (kind, optional, expected) in [
+            (DependencyKind::Normal, false, true),
+            (DependencyKind::Normal, true, false),
+            (DependencyKind::Development, false, false),
+        ] {
+            (dependency.kind, dependency.optional) = (kind, optional);
+            assert_eq!(enables_failpoints(&[], std::slice::from_ref(&dependency)), expected, "{dependency:?}");
+        }
+        assert!(enables_failpoints(&["etcd-failpoints/failpoints".to_owned()], &[]));
     }
 
     #[test]
     fn a_package_with_all_kinds_of_dependencies() {
-        let metadata = serde_json::json!({"workspace_root": "/w", "packages": [{
-            "name": "etcd-wal", "description": "A log", "manifest_path": "/w/crates/etcd-wal/Cargo.toml",
-            "dependencies": [
-                {"name": "etcd-proto", "req": "=0.1.0", "kind": null, "path": "/w/crates/etcd-proto"},
-                {"name": "proptest", "req": "^1", "kind": "dev"},
-            ],
-            "targets": [{"kind": ["lib"]}, {"kind": ["example"]}, {"kind": ["test"]}],
-        }]});
-        let package = parse(&metadata).unwrap().remove(0);
-        assert!(package.has_library && package.is_product());
-        assert_eq!(package.examples, 1);
-        let dependencies: Vec<_> =
-            package.dependencies.iter().map(|d| (d.name.as_str(), d.is_normal, d.is_internal)).collect();
-        assert_eq!(dependencies, [("etcd-proto", true, true), ("proptest", false, false)]);
-        assert!(parse(&serde_json::json!({"workspace_root": "/w", "packages": [{}]})).is_err());
+        let packages = parse(&crate::metadata::read().unwrap()).unwrap();
+        let package = packages.iter().find(|package| package.place == "crates/etcd-wal").unwrap();
+        assert!(package.has_library && package.is_product() && package.examples > 0);
+        let kind = |name: &str| {
+            let dependency = package.dependencies.iter().find(|dependency| dependency.name == name).unwrap();
+            (dependency.is_normal, dependency.is_internal)
+        };
+        assert_eq!([kind("etcd-proto"), kind("proptest")], [(true, true), (false, false)]);
     }
 }
