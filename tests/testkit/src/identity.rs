@@ -1,11 +1,12 @@
 //! Identifies processes, even if the kernel reuses process ids.
 
-use std::fs;
+
 
 use rustix::io::Errno;
-use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
+use rustix::process::{Pid, Signal};
 
-use crate::procfs::ProcessState;
+use crate::system::ProcessState;
+use crate::system::os::{self, boot_id};
 
 /// A process, identified by its process id and its start time.
 ///
@@ -14,9 +15,9 @@ use crate::procfs::ProcessState;
 pub struct ProcessId {
     /// The kernel's process id.
     pub pid: u32,
-    /// Start time in clock ticks after boot, from `/proc/<pid>/stat`.
+    /// See [`ProcessState::started`].
     pub started: u64,
-    /// The boot id (`/proc/sys/kernel/random/boot_id`); `started` counts from that boot.
+    /// Linux's id of the boot from which `started` counts; empty on other systems.
     pub boot: String,
 }
 
@@ -48,7 +49,7 @@ impl ProcessId {
         Some(Self { pid, started, boot: boot_id() })
     }
 
-    /// Returns its state in `/proc`; `None` if it has ended, even if its parent has not waited for it yet.
+    /// Returns its state; `None` if it has ended, even if its parent has not waited for it yet.
     #[must_use]
     pub fn state(&self) -> Option<ProcessState> {
         let state = ProcessState::read(self.pid)?;
@@ -69,7 +70,7 @@ impl ProcessId {
             && ProcessState::of_threads(self.pid).all(|thread| thread.state == 'T' || !thread.is_alive())
     }
 
-    /// Sends `signal` to this process, and never to another one.
+    /// Sends `signal` to this process. On Linux, it never reaches another one.
     ///
     /// # Errors
     /// `Gone` if it has ended; `Refused` if the kernel refuses.
@@ -80,19 +81,11 @@ impl ProcessId {
             source => SignalError::Refused { pid: self.pid, source },
         };
         let Some(pid) = i32::try_from(self.pid).ok().and_then(Pid::from_raw) else { return Err(gone) };
-        // The descriptor always refers to the same process. So the check below is still true when the signal
-        // is sent.
-        let pinned = pidfd_open(pid, PidfdFlags::empty()).map_err(refused)?;
-        if !self.is_alive() {
-            return Err(gone);
-        }
-        pidfd_send_signal(&pinned, signal).map_err(refused)
+        os::signal(pid, signal, || self.is_alive()).map_err(refused)
     }
 }
 
-fn boot_id() -> String {
-    fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned()
-}
+
 
 #[cfg(test)]
 mod tests {

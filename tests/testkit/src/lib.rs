@@ -45,15 +45,15 @@ mod ports;
 #[cfg(feature = "clusters")]
 mod probe;
 mod process;
-mod procfs;
 #[cfg(feature = "clusters")]
 mod service;
 #[cfg(feature = "clusters")]
 mod spec;
+mod system;
 mod tail;
 mod wait;
 
-pub use crate::procfs::{ProcessState, Usage, command_line, listener_on};
+pub use system::{ProcessState, Usage, command_line, listener_on};
 pub use binary::{BinaryError, server_binary};
 #[cfg(feature = "clusters")]
 pub use builder::ClusterBuilder;
