@@ -11,12 +11,12 @@ use tracing::level_filters::LevelFilter;
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt as _;
 
-mod console;
 mod event;
-mod json;
 mod limit;
+mod lines;
 mod rotate;
 
+use lines::LineFormatter;
 use rotate::RotatingFile;
 pub use rotate::Rotation;
 
@@ -81,17 +81,8 @@ pub fn init(level: LevelFilter, format: Format, outputs: &[Output]) -> Result<()
     let writer = Tee::open(outputs)?;
     let journal = outputs.contains(&Output::Journal).then(journal).transpose()?;
     let builder = tracing_subscriber::fmt().with_max_level(level).with_writer(writer);
-    let installed = match format {
-        Format::Json => {
-            let lines = builder.event_format(json::Json::default()).finish();
-            tracing::subscriber::set_global_default(lines.with(journal))
-        }
-        Format::Console => {
-            let lines = builder.event_format(console::Console::default()).finish();
-            tracing::subscriber::set_global_default(lines.with(journal))
-        }
-    };
-    installed.map_err(|_| LogError::AlreadySet)?;
+    let lines = builder.event_format(LineFormatter::new(format)).finish();
+ tracing::subscriber::set_global_default(lines.with(journal)).map_err(|_| LogError::AlreadySet)?;
     if outputs.iter().any(|output| matches!(output, Output::Rotated(_, rotation) if rotation.local_time)) {
         tracing::warn!("--log-rotation-config-json: localtime has no effect; rotated files are named in UTC");
     }

@@ -6,7 +6,7 @@ use serde_json::Value;
 use tracing::level_filters::LevelFilter;
 use tracing::{debug, info, warn};
 
-use super::json::Json;
+use super::{Format, LineFormatter};
 
 /// Stores the written log lines.
 #[derive(Clone, Default)]
@@ -30,7 +30,7 @@ fn lines(act: impl FnOnce()) -> Vec<String> {
     let subscriber = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::DEBUG)
         .with_writer(move || writer.clone())
-        .event_format(Json::default())
+        .event_format(LineFormatter::new(Format::Json))
         .finish();
     tracing::subscriber::with_default(subscriber, act);
     let text = String::from_utf8(written.0.lock().clone()).unwrap();
