@@ -39,7 +39,8 @@ jobs:
       matrix:
         command:
           - cargo install --locked cargo-nextest --version 0.9.143 && bash .ci/install && cargo xtask dist --check
-          - FUZZ_RUNS=1000000 cargo test --release --package etcd-fuzz
+          - cargo install --locked cargo-bolero --version 0.13.5 --no-default-features --features libfuzzer && bash tests/fuzz/run 3m
+          - cargo test --package etcd-telemetry --features heap-profiles && cargo build --package etcd-server --features heap-profiles
           - cargo install --locked cargo-deny --version 0.20.2 && cargo deny --workspace check advisories
     runs-on: ubuntu-24.04
     timeout-minutes: 180

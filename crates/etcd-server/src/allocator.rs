@@ -2,11 +2,10 @@
 
 use std::time::Duration;
 
-use etcd_telemetry::profiles::heap::Recorded;
-use mimalloc::MiMalloc;
-
+// With this feature, `etcd-telemetry` sets the allocator.
+#[cfg(not(feature = "heap-profiles"))]
 #[global_allocator]
-static ALLOCATOR: Recorded<MiMalloc> = Recorded::new(MiMalloc);
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The maximum time for which unused memory is kept. Getting it back from the system costs a page fault for every 4 KiB.
 const KEPT_FOR: Duration = Duration::from_secs(5);

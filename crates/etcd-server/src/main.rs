@@ -11,7 +11,7 @@ use etcd_config::help::Versions;
 use etcd_config::{Config, Failure, Invocation, LogFormat, LogLevel, Notice, help};
 use etcd_server::{API_VERSION, ExitReason, Member, cores, default_host, log_settings};
 use etcd_telemetry::logging::{self, Format, LogError, Output, Rotation};
-use etcd_telemetry::profiles::{self, heap};
+use etcd_telemetry::profiles;
 use tokio::signal::unix::{SignalKind, signal};
 use tracing::level_filters::LevelFilter;
 use tracing::{error, info, warn};
@@ -42,10 +42,7 @@ fn main() -> ExitCode {
     }
     if arguments.first().is_some_and(|word| etcd_proxy::is_command(word)) {
         let start_log = |level| logging::init(level, Format::Json, &[Output::Stderr]);
-        let start_profiles = || {
-            heap::start();
-            Some(etcd_http::Routes(profiles::router()))
-        };
+        let start_profiles = || Some(etcd_http::Routes(profiles::router()));
         return ExitCode::from(etcd_proxy::run(arguments, start_log, start_profiles, shutdown_signal()));
     }
     match etcd_config::parse(arguments, std::env::vars_os()) {
@@ -90,9 +87,7 @@ fn refuse(failure: &Failure) -> ExitCode {
 }
 
 fn run(mut config: Config, notices: &[Notice]) -> ExitCode {
-    if config.enable_pprof {
-        heap::start();
-    }
+    
     if let Err(failure) = etcd_failpoints::start() {
         eprintln!("etcd: {failure}");
         return ExitCode::FAILURE;

@@ -2,7 +2,7 @@
 //!
 //! - [`logging`] installs the subscriber for `tracing`: JSON or console lines, files with rotation, the journal.
 //! - [`traces`] sends a span for each gRPC call to an OpenTelemetry collector.
-//! - [`profiles`] serves CPU and heap profiles for `go tool pprof`.
+//! - [`profiles`] serves CPU profiles for `go tool pprof`, and heap profiles with the feature `heap-profiles`.
 //!
 //! Metrics are in `etcd-metrics`, which the lowest crates can import.
 

@@ -4,7 +4,8 @@
 
 mod cpu;
 mod format;
-pub mod heap;
+#[cfg(feature = "heap-profiles")]
+mod heap;
 
 use std::time::Duration;
 
@@ -26,14 +27,13 @@ const INDEX: &str = "\
 /debug/pprof/
 
 profile?seconds=30  CPU profile of all threads; the first one takes 64 MB of memory until the next start
-heap                sample of the memory in use, with the functions that have allocated it
+heap                sample of the memory in use, if the program was built with the feature heap-profiles
 cmdline             command line of the process, without secrets
 
 View a profile with: go tool pprof http://HOST:PORT/debug/pprof/profile
 ";
 
-const NO_HEAP: &str =
-    "The allocator of this program does not record allocations, so there are no heap profiles.\n";
+
 
 const NO_GO: &str =
     "This server has no Go runtime, and so no such profile. /debug/pprof/ lists the others.\n";
@@ -74,16 +74,21 @@ async fn profile(Query(length): Query<Length>) -> Response {
     }
 }
 
-/// A heap profile.
+#[cfg(feature = "heap-profiles")]
 async fn memory() -> Response {
-    if !heap::is_recording() {
-        return (StatusCode::NOT_IMPLEMENTED, NO_HEAP).into_response();
+    match tokio::task::spawn_blocking(heap::profile).await.unwrap_or_else(|error| Err(error.into())) {
+        Ok(profile) => file("attachment; filename=\"heap\"", profile),
+        Err(error) => {
+            (StatusCode::INTERNAL_SERVER_ERROR, format!("Could not write the heap profile: {error:#}\n")).into_response()
+        }
     }
-    // Finding the names of functions takes long.
-    match tokio::task::spawn_blocking(heap::profile).await {
-        Ok(Ok(profile)) => file("attachment; filename=\"heap\"", profile),
-        _ => (StatusCode::INTERNAL_SERVER_ERROR, "Could not write the heap profile\n").into_response(),
-    }
+}
+
+#[cfg(not(feature = "heap-profiles"))]
+async fn memory() -> Response {
+    let text = "This program was built without heap profiles. With `make` installed, build one that has them:\n\
+                cargo build --release --package etcd-server --features heap-profiles\n";
+    (StatusCode::NOT_IMPLEMENTED, text).into_response()
 }
 
 fn file(disposition: &'static str, content: Vec<u8>) -> Response {

@@ -2,7 +2,7 @@
 //!
 //! A [`Target`] accepts any bytes. It panics if the decoder panics or contradicts itself. An error of the
 //! decoder is a correct result. `cargo test -p etcd-fuzz` runs all targets with their seeds and with
-//! mutations, which are the same in each run.
+//! mutations, which are the same in each run. `tests/fuzz/run` searches for longer, guided by coverage.
 //!
 //! ```
 //! etcd_fuzz::target("urls")(b"a=http://127.0.0.1:2380,b=http://[::1]:1");
@@ -10,6 +10,7 @@
 
 mod bolt;
 mod members;
+#[cfg(test)]
 mod mutate;
 mod pem;
 mod rows;
@@ -18,7 +19,7 @@ mod targets;
 #[cfg(test)]
 mod tests;
 
-pub use mutate::Mutator;
+
 pub use targets::TARGETS;
 
 /// A decoder, and example inputs for it.

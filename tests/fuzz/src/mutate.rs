@@ -1,4 +1,7 @@
-//! Changes inputs at random.
+//! Changes inputs at random, in the same way in each run.
+//!
+//! Without a fuzzing engine, `bolero` cannot do this: its inputs are different in each run, and are not derived from the
+//! seeds, so they pass no checksum.
 
 use rand::rngs::StdRng;
 use rand::{Rng as _, SeedableRng as _};
@@ -23,12 +26,11 @@ const SPECIAL: [&[u8]; 12] = [
 
 /// Changes bytes at random. The same seed gives the same changes.
 #[derive(Debug)]
-pub struct Mutator(StdRng);
+pub(crate) struct Mutator(StdRng);
 
 impl Mutator {
     /// Creates a mutator with a seed.
-    #[must_use]
-    pub fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self(StdRng::seed_from_u64(seed))
     }
 
@@ -36,8 +38,7 @@ impl Mutator {
     ///
     /// # Panics
     /// If there are no inputs.
-    #[must_use]
-    pub fn next(&mut self, inputs: &[Vec<u8>]) -> Vec<u8> {
+    pub(crate) fn next(&mut self, inputs: &[Vec<u8>]) -> Vec<u8> {
         let mut data = inputs[self.0.random_range(0..inputs.len())].clone();
         for _ in 0..self.0.random_range(1..=8) {
             self.change(&mut data, inputs);

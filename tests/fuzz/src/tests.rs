@@ -1,35 +1,45 @@
+use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::*;
+use crate::mutate::Mutator;
 
-/// Number of mutations of each target, unless `FUZZ_RUNS` is set. It is a number and not a time, so that all
-/// runs are the same.
+/// Number of mutations of each target. It is a number and not a time, so that all runs are the same.
 const RUNS: usize = 300;
 
 /// Targets with fewer mutations, because they are slow: each one opens a member and applies requests.
 const SLOW_TARGETS: [(&str, usize); 1] = [("rows", 60)];
 
-fn number(name: &str) -> Option<usize> {
-    let text = std::env::var(name).ok()?;
-    Some(text.parse().unwrap_or_else(|_| panic!("{name} is a number")))
+fn path(below: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(below)
 }
 
-/// Runs the target with its seeds, the files of its corpus, and mutations of them.
-fn run(name: &str) {
-    let target = TARGETS.iter().find(|target| target.name == name).expect("a target");
-    let mut inputs = (target.seeds)();
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(name);
-    let files = std::fs::read_dir(corpus).into_iter().flatten();
+/// Returns the seeds of a target, and the files of its corpus.
+fn inputs(name: &str) -> Vec<Vec<u8>> {
+    let mut inputs = (TARGETS.iter().find(|target| target.name == name).expect("a target").seeds)();
+    let files = fs::read_dir(path("corpus").join(name)).into_iter().flatten();
     let mut paths: Vec<_> = files.map(|file| file.unwrap().path()).collect();
     paths.sort();
-    inputs.extend(paths.into_iter().map(|path| std::fs::read(path).unwrap()));
+    inputs.extend(paths.into_iter().map(|path| fs::read(path).unwrap()));
     assert!(!inputs.is_empty(), "{name} has a seed");
-    let mut mutator = Mutator::new(number("FUZZ_SEED").unwrap_or(0) as u64);
+    inputs
+}
+
+/// Runs a target with its inputs and with mutations of them. Under `cargo bolero`, gives the inputs to libFuzzer instead.
+fn use_inputs(name: &str) {
+    let inputs = inputs(name);
+    if std::env::var_os("BOLERO_LIBFUZZER_ARGS").is_some() {
+        let corpus = path(&format!("src/__fuzz__/tests__target__{name}/corpus"));
+        for (number, input) in inputs.iter().enumerate() {
+            fs::write(corpus.join(format!("seed-{number}")), input).unwrap();
+        }
+        return;
+    }
+    let mut mutator = Mutator::new(0);
     let runs = SLOW_TARGETS.iter().find(|(slow, _)| *slow == name).map_or(RUNS, |(_, runs)| *runs);
-    let mutations = (0..number("FUZZ_RUNS").unwrap_or(runs)).map(|_| mutator.next(&inputs));
-    for data in inputs.iter().cloned().chain(mutations) {
-        if catch_unwind(AssertUnwindSafe(|| (target.run)(&data))).is_err() {
+    for data in inputs.iter().cloned().chain((0..runs).map(|_| mutator.next(&inputs))) {
+        if catch_unwind(AssertUnwindSafe(|| target(name)(&data))).is_err() {
             let hex: String = data.iter().map(|byte| format!("{byte:02x}")).collect();
             panic!("{name} fails for {hex}");
         }
@@ -38,10 +48,14 @@ fn run(name: &str) {
 
 macro_rules! tests {
     ($($name:ident)*) => {
-        $(#[test]
-        fn $name() {
-            run(stringify!($name));
-        })*
+        mod target {
+            $(#[test]
+            fn $name() {
+                super::use_inputs(stringify!($name));
+                // Under `cargo test`, this only repeats the inputs that libFuzzer has found on this machine.
+                bolero::check!().with_iterations(0).for_each(crate::target(stringify!($name)));
+            })*
+        }
 
         #[test]
         fn every_target_has_a_test() {

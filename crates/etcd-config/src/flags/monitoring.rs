@@ -12,7 +12,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "enable-pprof",
         Bool,
         "false",
-        "Serve CPU and heap profiles at /debug/pprof/ on the client port, to anyone who can connect to it.",
+        "Serve profiles at /debug/pprof/ on the client port, to anyone who can connect to it.",
     ),
     flag("metrics", Text, "basic", "'basic' or 'extensive' metrics."),
     flag("listen-metrics-urls", Urls, "", "Additional URLs to listen on for /metrics and /health."),

@@ -128,7 +128,7 @@ pub(crate) struct Flags {
     /// Log all calls
     #[arg(long)]
     experimental_enable_grpc_logging: bool,
-    /// Serve CPU and heap profiles at /debug/pprof/, to anyone who can connect to the proxy
+    /// Serve profiles at /debug/pprof/, to anyone who can connect to the proxy
     #[arg(long)]
     pub(crate) enable_pprof: bool,
     /// Log more

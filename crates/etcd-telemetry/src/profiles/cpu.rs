@@ -73,7 +73,7 @@ fn encode(report: &Report, length: Duration) -> io::Result<Vec<u8>> {
             &lines,
             &OWN_FUNCTIONS,
             vec![count, count.saturating_mul(period)],
-            Some(&stack.thread_name),
+            &stack.thread_name,
         );
     }
     profile.compress()

@@ -1,5 +1,7 @@
 //! The format of the tool `pprof`: a compressed message of Protocol Buffers.
 //!
+//! The crate `pprof` can write it, but only with another version of prost and a protobuf compiler.
+//!
 //! # Source
 //! google/pprof `proto/profile.proto`. Only the fields that are used here.
 
@@ -54,14 +56,13 @@ impl Profile {
 
     /// Adds a stack with its values. The innermost function comes first. Functions of the profiler, which are at the
     /// beginning, are left out: all up to the last one whose name contains one of the texts in `own`.
-    pub(super) fn add(&mut self, stack: &[Line], own: &[&str], values: Vec<i64>, thread: Option<&str>) {
+    pub(super) fn add(&mut self, stack: &[Line], own: &[&str], values: Vec<i64>, thread: &str) {
         /// The maximum number of stack frames that belong to the profiler.
         const MAX_OWN: usize = 16;
         let is_own = |line: &Line| own.iter().any(|text| line.function.contains(text));
         let skipped = stack.iter().take(MAX_OWN).rposition(is_own).map_or(0, |last| last + 1);
         let location_ids = stack[skipped..].iter().map(|line| self.location(line)).collect();
-        let thread = thread.map(|name| messages::Label { key: self.text("thread"), text: self.text(name) });
-        let labels = thread.into_iter().collect();
+        let labels = vec![messages::Label { key: self.text("thread"), text: self.text(thread) }];
         self.message.samples.push(messages::Sample { location_ids, values, labels });
     }
 
@@ -195,9 +196,9 @@ mod tests {
         let line = |function: &str, number| Line { function: function.into(), file: "a.rs".into(), number };
         let mut profile = Profile::new(&[Unit("samples", "count")], Unit("cpu", "nanoseconds"), 7);
         let stack = [line("trace", 7), line("profiler::record", 8), line("inner", 1), line("outer", 2)];
-        profile.add(&stack, &["profiler::"], vec![3], Some("raft"));
-        profile.add(&[line("outer", 2)], &[], vec![4], None);
-        profile.add(&[line("outer", 5)], &[], vec![5], None);
+        profile.add(&stack, &["profiler::"], vec![3], "raft");
+        profile.add(&[line("outer", 2)], &[], vec![4], "wal");
+        profile.add(&[line("outer", 5)], &[], vec![5], "wal");
 
         let mut bytes = Vec::new();
         flate2::read::GzDecoder::new(&*profile.compress()?).read_to_end(&mut bytes)?;

@@ -57,16 +57,17 @@ fn cpu_profiles_name_the_functions_of_the_server() {
     assert!(String::from_utf8_lossy(&arguments).contains("--enable-pprof"));
 }
 
+/// `etcd-telemetry` tests the profiles of a build with this feature.
 #[test]
-fn heap_profiles_name_the_functions_that_allocate() {
+fn heap_profiles_say_which_build_has_them() {
+    if is_go_3_4() {
+        return;
+    }
     let lone = SingleMember::new();
     let _server = lone.start_with(&["--enable-pprof"]);
-    let (status, profile) = get(&lone, "/debug/pprof/heap");
-    assert_eq!(status, 200, "{}", String::from_utf8_lossy(&profile));
-    let texts = texts(&profile);
-    for text in ["inuse_space", "bytes", if is_go_3_4() { "runtime." } else { "etcd_" }] {
-        assert!(texts.contains(text), "{text} is not in the profile");
-    }
+    let (status, text) = get(&lone, "/debug/pprof/heap");
+    let text = String::from_utf8_lossy(&text);
+    assert!(status == 501 && text.contains("--features heap-profiles"), "{status} {text}");
 }
 
 #[test]

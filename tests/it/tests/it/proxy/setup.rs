@@ -97,11 +97,10 @@ fn profiles() {
     let proxy = proxy(&cluster, &["--enable-pprof"]);
     assert!(proxy.page("/debug/pprof/").contains("/debug/pprof/"));
     assert!(proxy.page("/debug/pprof/cmdline").contains("--enable-pprof"));
-    for profile in ["profile?seconds=1", "heap"] {
-        let mut response = ureq::get(format!("{}/debug/pprof/{profile}", proxy.url())).call().unwrap();
-        let content = response.body_mut().read_to_vec().unwrap();
-        assert!(content.starts_with(&[0x1f, 0x8b]), "{profile} is a compressed file");
-    }
+    let profile = |name: &str| ureq::get(format!("{}/debug/pprof/{name}", proxy.url())).call();
+    let content = profile("profile?seconds=1").unwrap().body_mut().read_to_vec().unwrap();
+    assert!(content.starts_with(&[0x1f, 0x8b]), "it is a compressed file");
+    assert!(matches!(profile("heap"), Err(ureq::Error::StatusCode(501))), "this build has none");
 }
 
 #[test]
