@@ -87,7 +87,6 @@ fn refuse(failure: &Failure) -> ExitCode {
 }
 
 fn run(mut config: Config, notices: &[Notice]) -> ExitCode {
-    
     if let Err(failure) = etcd_failpoints::start() {
         eprintln!("etcd: {failure}");
         return ExitCode::FAILURE;

@@ -82,7 +82,7 @@ pub fn init(level: LevelFilter, format: Format, outputs: &[Output]) -> Result<()
     let journal = outputs.contains(&Output::Journal).then(journal).transpose()?;
     let builder = tracing_subscriber::fmt().with_max_level(level).with_writer(writer);
     let lines = builder.event_format(LineFormatter::new(format)).finish();
- tracing::subscriber::set_global_default(lines.with(journal)).map_err(|_| LogError::AlreadySet)?;
+    tracing::subscriber::set_global_default(lines.with(journal)).map_err(|_| LogError::AlreadySet)?;
     if outputs.iter().any(|output| matches!(output, Output::Rotated(_, rotation) if rotation.local_time)) {
         tracing::warn!("--log-rotation-config-json: localtime has no effect; rotated files are named in UTC");
     }

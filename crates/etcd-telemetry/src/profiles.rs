@@ -33,8 +33,6 @@ cmdline             command line of the process, without secrets
 View a profile with: go tool pprof http://HOST:PORT/debug/pprof/profile
 ";
 
-
-
 const NO_GO: &str =
     "This server has no Go runtime, and so no such profile. /debug/pprof/ lists the others.\n";
 
@@ -79,7 +77,8 @@ async fn memory() -> Response {
     match tokio::task::spawn_blocking(heap::profile).await.unwrap_or_else(|error| Err(error.into())) {
         Ok(profile) => file("attachment; filename=\"heap\"", profile),
         Err(error) => {
-            (StatusCode::INTERNAL_SERVER_ERROR, format!("Could not write the heap profile: {error:#}\n")).into_response()
+            (StatusCode::INTERNAL_SERVER_ERROR, format!("Could not write the heap profile: {error:#}\n"))
+                .into_response()
         }
     }
 }

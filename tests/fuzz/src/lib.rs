@@ -19,7 +19,6 @@ mod targets;
 #[cfg(test)]
 mod tests;
 
-
 pub use targets::TARGETS;
 
 /// A decoder, and example inputs for it.

@@ -20,13 +20,13 @@ pub(crate) fn v3_seeds() -> Vec<Vec<u8>> {
         create_revision,
         ..KeyValue::default()
     };
-    let answer = |kvs: Vec<KeyValue>| {
+    let response = |kvs: Vec<KeyValue>| {
         let header = Some(ResponseHeader { revision: 7, ..ResponseHeader::default() });
         RangeResponse { header, count: kvs.len() as i64, kvs, ..RangeResponse::default() }.encode_to_vec()
     };
     vec![
-        answer(vec![pair("_config/size", "3", 2)]),
-        answer(vec![
+        response(vec![pair("_config/size", "3", 2)]),
+        response(vec![
             pair("members/8e9e05c52164694d", "a=http://10.0.1.10:2380", 4),
             pair("members/91bc3c398fb3c146", "b=http://10.0.1.11:2380,b=http://10.0.1.11:7001", 3),
             pair("members/fd422379fda50e48", "c=http://10.0.1.12:2380,d=http://10.0.1.12:1", 5),

@@ -77,8 +77,8 @@ pub(crate) fn rows(data: &[u8]) {
 
 fn read(machine: &Machine) {
     let everything = pb::RangeRequest { key: "\0".into(), range_end: "\0".into(), ..Default::default() };
-    if let Ok((answer, revision)) = machine.store().range(&everything) {
-        assert_eq!(answer.count, answer.kvs.len() as i64, "the count is the number of keys");
+    if let Ok((response, revision)) = machine.store().range(&everything) {
+        assert_eq!(response.count, response.kvs.len() as i64, "the count is the number of keys");
         assert!(revision >= 1, "there is no revision {revision}");
     }
     let _hash = machine.store().hash_kv(0);

@@ -24,7 +24,11 @@ pub const TARGETS: &[Target] = &[
     Target { name: "messages", run: messages, seeds: seeds::messages },
     Target { name: "grpc_body", run: etcd_api::fuzz::grpc_body, seeds: seeds::grpc_body },
     Target { name: "gateway_request", run: etcd_api::fuzz::gateway_request, seeds: seeds::gateway_request },
-    Target { name: "gateway_response", run: etcd_api::fuzz::gateway_response, seeds: seeds::gateway_response },
+    Target {
+        name: "gateway_response",
+        run: etcd_api::fuzz::gateway_response,
+        seeds: seeds::gateway_response,
+    },
     Target { name: "v2_form", run: etcd_v2api::fuzz_form, seeds: seeds::v2_form },
     Target { name: "v2_path", run: v2_path, seeds: seeds::v2_path },
     Target { name: "arguments", run: arguments, seeds: seeds::arguments },

@@ -54,8 +54,8 @@ fn companion(variable: &str, name: &str) -> PathBuf {
 /// this server has, are skipped and print a line about it.
 #[must_use]
 pub fn is_go_3_4() -> bool {
-    static ANSWER: OnceLock<bool> = OnceLock::new();
-    *ANSWER.get_or_init(|| {
+    static IS_GO: OnceLock<bool> = OnceLock::new();
+    *IS_GO.get_or_init(|| {
         let output = Command::new(server()).arg("--version").output().expect("the server runs");
         output.stdout.starts_with(b"etcd Version: 3.4.")
     })

@@ -101,9 +101,9 @@ impl TestCluster {
     #[must_use]
     pub fn metric(&self, index: usize, name: &str) -> f64 {
         let probe = self.0.member(index).probe();
-        let answered =
+        let page =
             wait_until("a member's metrics", DEADLINE, || probe.metrics().map_err(|error| error.to_string()));
-        answered.unwrap_or_else(|error| panic!("{error}")).sum(name)
+        page.unwrap_or_else(|error| panic!("{error}")).sum(name)
     }
 
     /// Waits until the sum of a metric is the expected one, and returns it.

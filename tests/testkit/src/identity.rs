@@ -1,7 +1,5 @@
 //! Identifies processes, even if the kernel reuses process ids.
 
-
-
 use rustix::io::Errno;
 use rustix::process::{Pid, Signal};
 
@@ -84,8 +82,6 @@ impl ProcessId {
         os::signal(pid, signal, || self.is_alive()).map_err(refused)
     }
 }
-
-
 
 #[cfg(test)]
 mod tests {

@@ -53,7 +53,6 @@ mod system;
 mod tail;
 mod wait;
 
-pub use system::{ProcessState, Usage, command_line, listener_on};
 pub use binary::{BinaryError, server_binary};
 #[cfg(feature = "clusters")]
 pub use builder::ClusterBuilder;
@@ -78,5 +77,6 @@ pub use rustix::process::Signal;
 pub use service::{DiscoveryService, ServiceError, TokenService};
 #[cfg(feature = "clusters")]
 pub use spec::{Certificates, MemberSpec, Security, initial_cluster};
+pub use system::{ProcessState, Usage, command_line, listener_on};
 pub use tail::last_lines;
 pub use wait::{WaitError, wait_until};

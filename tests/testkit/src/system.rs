@@ -39,8 +39,6 @@ impl ProcessState {
     pub const fn is_alive(&self) -> bool {
         !matches!(self.state, 'Z' | 'X')
     }
-
-    
 }
 
 /// CPU time and memory of a process.
@@ -75,16 +73,15 @@ pub fn listener_on(port: u16) -> Option<Result<u32, u32>> {
 
 #[cfg(test)]
 mod tests {
-    
 
     use super::*;
 
     #[test]
-#[cfg(target_os = "linux")]
-fn the_own_listener_is_found() {
+    #[cfg(target_os = "linux")]
+    fn the_own_listener_is_found() {
         use std::net::{TcpListener, TcpStream};
 
-let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         assert_eq!(listener_on(address.port()), Some(Ok(std::process::id())));
         let _connection = (TcpStream::connect(address).unwrap(), listener.accept().unwrap());

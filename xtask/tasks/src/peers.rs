@@ -31,7 +31,7 @@ pub(crate) fn run() -> anyhow::Result<ExitCode> {
 
 /// Returns the directory of the programs, whether they are there or not.
 pub(crate) fn directory() -> anyhow::Result<PathBuf> {
- Ok(crate::metadata::read()?.target_directory.join("peers").into())
+    Ok(crate::metadata::read()?.target_directory.join("peers").into())
 }
 
 /// Returns the fetched server. `etcdctl` and `etcdutl` are beside it.

@@ -85,7 +85,8 @@ pub(crate) fn add_to(steps: &mut Steps) {
 
 /// Runs the cluster tests with the programs in the directory of a release, except for the tests that need failpoints.
 pub(crate) fn check_release(release: &Path) -> anyhow::Result<()> {
-    let options = Options { server_profile: "dev".into(), package: Some("etcd-it".into()), arguments: Vec::new() };
+    let options =
+        Options { server_profile: "dev".into(), package: Some("etcd-it".into()), arguments: Vec::new() };
     let mut environment = vec![protoc()?, ("ETCD_IT_NO_FAILPOINTS", "1".into())];
     environment.extend(variables(PROGRAMS.map(|(name, _)| release.join(name)))?);
     let (runner, _doc) = commands(&options, has_nextest());

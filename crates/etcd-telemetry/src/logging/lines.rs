@@ -28,21 +28,32 @@ where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
 {
-    fn format_event(&self, _: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
+    fn format_event(
+        &self,
+        _: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
         let Some(Parts { message, fields }) = Parts::of(event, &self.limits) else { return Ok(()) };
         let metadata = event.metadata();
-        let (time, level, target) = (now(), metadata.level().as_str().to_ascii_lowercase(), metadata.target());
+        let (time, level, target) =
+            (now(), metadata.level().as_str().to_ascii_lowercase(), metadata.target());
         match self.format {
             Format::Json => {
                 let (line, text) = (metadata.line().unwrap_or_default(), Value::String(message));
-                write!(writer, r#"{{"level":"{level}","ts":"{time}","caller":"{target}:{line}","msg":{text}"#)?;
+                write!(
+                    writer,
+                    r#"{{"level":"{level}","ts":"{time}","caller":"{target}:{line}","msg":{text}"#
+                )?;
                 for (name, value) in fields {
                     write!(writer, ",{}:{value}", Value::String(name))?;
                 }
                 writeln!(writer, "}}")
             }
             Format::Console if fields.is_empty() => writeln!(writer, "{time}\t{level}\t{target}\t{message}"),
-            Format::Console => writeln!(writer, "{time}\t{level}\t{target}\t{message}\t{}", Value::Object(fields)),
+            Format::Console => {
+                writeln!(writer, "{time}\t{level}\t{target}\t{message}\t{}", Value::Object(fields))
+            }
         }
     }
 }

@@ -69,12 +69,7 @@ fn encode(report: &Report, length: Duration) -> io::Result<Vec<u8>> {
         };
         let lines: Vec<Line> = symbols.map(line).collect();
         let count = i64::try_from(*count).unwrap_or(i64::MAX);
-        profile.add(
-            &lines,
-            &OWN_FUNCTIONS,
-            vec![count, count.saturating_mul(period)],
-            &stack.thread_name,
-        );
+        profile.add(&lines, &OWN_FUNCTIONS, vec![count, count.saturating_mul(period)], &stack.thread_name);
     }
     profile.compress()
 }

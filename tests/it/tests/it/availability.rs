@@ -2,7 +2,6 @@
 
 use std::os::unix::process::ExitStatusExt as _;
 
-
 use etcd_client::{Client, ConnectOptions, Error, GetOptions};
 use etcd_it::{DEADLINE, TestCluster, cluster, is_go_3_4, runtime, start};
 use etcd_testkit::wait_until;
@@ -10,8 +9,6 @@ use tokio::runtime::Runtime;
 use tonic::Code;
 
 use crate::load::{NO_QUORUM, connect, despite_elections, put_many, urls_without};
-
-
 
 pub(crate) fn assert_no_quorum<T: std::fmt::Debug>(what: &str, outcome: Result<T, Error>) {
     let Err(Error::GRpcStatus(status)) = outcome else { panic!("{what}: {outcome:?}") };

@@ -69,7 +69,8 @@ fn lost_members_and_alarms_are_named() {
     expect(&ctl, 1, "warning: infra2 does not respond");
     cluster.kill(1).unwrap();
     let quorum = "it needs 2 of its 3 members, and 1 can be reached";
-    let is_quorum = |text: &String| text.starts_with("critical: the cluster accepts no writes") && text.contains(quorum);
+    let is_quorum =
+        |text: &String| text.starts_with("critical: the cluster accepts no writes") && text.contains(quorum);
     wait_for(&ctl, quorum, |code, problems| code == Some(2) && problems.first().is_some_and(is_quorum));
     for member in [1, 2] {
         cluster.start(member).unwrap();
@@ -120,7 +121,6 @@ fn addresses_certificates_and_quotas_are_checked() {
         format!("--cacert={}", certificates.client_ca.display()),
         format!("--cert={}", certificates.user.cert.display()),
         format!("--key={}", certificates.user.key.display()),
-        
     ];
     lone.spec.security = Security::Files(certificates);
     // No program listens on port 1.

@@ -74,7 +74,8 @@ pub(crate) fn put_many_through(
             tasks.spawn(async move {
                 for number in (task..count).step_by(AT_ONCE) {
                     let key = &format!("{prefix}/{number}");
-                    let put = |mut client: Client| async move { client.put(&**key, vec![b'v'; size], None).await };
+                    let put =
+                        |mut client: Client| async move { client.put(&**key, vec![b'v'; size], None).await };
                     despite_elections(&client, put).await;
                 }
             });

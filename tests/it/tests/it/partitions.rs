@@ -86,8 +86,8 @@ fn a_leader_that_has_slept_returns_no_old_value() {
         let (leader, [one, _]) = followers(&mut cluster);
         let clients: Vec<Client> = (0..READS).map(|_| runtime.block_on(connect(&urls[leader]))).collect();
         for client in &clients {
- runtime.block_on(read_barrier(client));
- }
+            runtime.block_on(read_barrier(client));
+        }
         cluster.pause(leader).unwrap();
         let key = format!("round {round}");
         put_until_it_works(&runtime, &urls[one], &key);

@@ -50,7 +50,8 @@ pub(crate) const fn listener_on(_port: u16) -> Option<Result<u32, u32>> {
 }
 
 fn column(pid: u32, name: &str) -> Option<String> {
-    let output = Command::new("ps").args(["-o", &format!("{name}="), "-p", &pid.to_string()]).output().ok()?;
+    let output =
+        Command::new("ps").args(["-o", &format!("{name}="), "-p", &pid.to_string()]).output().ok()?;
     output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 

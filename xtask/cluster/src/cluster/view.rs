@@ -124,8 +124,8 @@ pub(super) fn status(directory: &Directory) -> anyhow::Result<ExitCode> {
 
 /// Returns names and ids of all members, from the first member that responds.
 fn ids_by_name(directory: &Directory, state: &State, rows: &[Row]) -> Vec<(String, String)> {
-    let answering = rows.iter().zip(&state.members).filter(|(row, _)| row.process.is_some());
-    let awake = answering.filter(|(row, _)| row.role != Role::Paused);
+    let running = rows.iter().zip(&state.members).filter(|(row, _)| row.process.is_some());
+    let awake = running.filter(|(row, _)| row.role != Role::Paused);
     let lists = awake.filter_map(|(_, member)| Probe::of(&directory.spec(state, member)).members().ok());
     lists.take(1).flatten().map(|known| (known.name, format!("{:x}", known.id))).collect()
 }

@@ -9,7 +9,6 @@ use cargo_metadata::{DependencyKind, Metadata, Package};
 
 use super::PROGRAMS;
 
-
 const HEAD: &str = "\
 The programs contain the GNU C Library (LGPL-2.1-or-later) and Rust's standard library (MIT OR Apache-2.0). To use another
 version of these, build the programs from their source with `cargo xtask dist`.
@@ -17,8 +16,6 @@ version of these, build the programs from their source with `cargo xtask dist`.
 They also contain these packages:
 
 ";
-
-
 
 /// Returns the list as text.
 pub(super) fn list(target: &str) -> anyhow::Result<String> {
@@ -47,11 +44,15 @@ fn dependencies(metadata: &Metadata) -> anyhow::Result<Vec<&Package>> {
     let mut seen = BTreeSet::new();
     while let Some(id) = open.pop() {
         if seen.insert(id) {
-            let linked = graph[id].deps.iter().filter(|used| used.dep_kinds.iter().any(|how| how.kind == DependencyKind::Normal));
+            let linked = graph[id]
+                .deps
+                .iter()
+                .filter(|used| used.dep_kinds.iter().any(|how| how.kind == DependencyKind::Normal));
             open.extend(linked.map(|used| &used.pkg));
         }
     }
-    let mut packages: Vec<_> = seen.into_iter().map(|id| &metadata[id]).filter(|package| package.source.is_some()).collect();
+    let mut packages: Vec<_> =
+        seen.into_iter().map(|id| &metadata[id]).filter(|package| package.source.is_some()).collect();
     packages.sort_by_key(|package| (&package.name, &package.version));
     Ok(packages)
 }
@@ -80,7 +81,8 @@ mod tests {
         let metadata = crate::metadata::resolve(&super::super::build::host().unwrap()).unwrap();
         let found = dependencies(&metadata).unwrap();
         // A library of etcd-wal, a crate of this workspace, and libraries of a build script, a test and a tool.
-        let listed = ["crc32c", "etcd-wal", "cc", "proptest", "cargo_metadata"].map(|name| found.iter().any(|package| package.name == name));
+        let listed = ["crc32c", "etcd-wal", "cc", "proptest", "cargo_metadata"]
+            .map(|name| found.iter().any(|package| package.name == name));
         assert_eq!(listed, [true, false, false, false, false]);
     }
 }

@@ -31,7 +31,11 @@ const SERVER: Program =
 const PROGRAMS: [Program; 4] = [
     SERVER,
     Program { name: "etcdctl", package: "etcdctl", about: "queries and manages an etcd cluster" },
-    Program { name: "etcdutl", package: "etcdutl", about: "works on the files of etcd while no server uses them" },
+    Program {
+        name: "etcdutl",
+        package: "etcdutl",
+        about: "works on the files of etcd while no server uses them",
+    },
     Program {
         name: "etcd-discovery-service",
         package: "etcd-discovery-service",
@@ -90,7 +94,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<ExitCode> {
     if options.check {
         check::run_in_empty_root(&release, scratch.path())?;
         println!("the programs run in an empty root directory");
- crate::test::check_release(&release)?;
+        crate::test::check_release(&release)?;
     }
     let compression = Compression(options.compression);
     let mut files = vec![archive(&output, &name, compression)?];
@@ -121,7 +125,7 @@ pub(crate) fn build_server() -> anyhow::Result<PathBuf> {
 /// checks have built.
 pub(crate) fn check_static() -> anyhow::Result<()> {
     let binaries = build::build(&PROGRAMS, "dev")?;
- let scratch = tempfile::tempdir_in(&binaries)?;
+    let scratch = tempfile::tempdir_in(&binaries)?;
     check::run_in_empty_root(&binaries, scratch.path())
 }
 

@@ -45,12 +45,15 @@ impl Package {
 
 pub(super) fn parse(metadata: &Metadata) -> anyhow::Result<Vec<Package>> {
     let parse = |package: &cargo_metadata::Package| {
-        let place = package.manifest_path.parent().and_then(|path| path.strip_prefix(&metadata.workspace_root).ok());
+        let place =
+            package.manifest_path.parent().and_then(|path| path.strip_prefix(&metadata.workspace_root).ok());
         let defaults = package.features.get("default").map(Vec::as_slice).unwrap_or_default();
         Ok(Package {
             name: package.name.to_string(),
             description: package.description.clone(),
-            place: place.with_context(|| format!("{} is outside of the workspace", package.name))?.to_string(),
+            place: place
+                .with_context(|| format!("{} is outside of the workspace", package.name))?
+                .to_string(),
             manifest: package.manifest_path.clone().into(),
             dependencies: package.dependencies.iter().map(Dependency::from).collect(),
             has_library: package.targets.iter().any(Target::is_lib),
@@ -92,7 +95,11 @@ mod tests {
             (DependencyKind::Development, false, false),
         ] {
             (dependency.kind, dependency.optional) = (kind, optional);
-            assert_eq!(enables_failpoints(&[], std::slice::from_ref(&dependency)), expected, "{dependency:?}");
+            assert_eq!(
+                enables_failpoints(&[], std::slice::from_ref(&dependency)),
+                expected,
+                "{dependency:?}"
+            );
         }
         assert!(enables_failpoints(&["etcd-failpoints/failpoints".to_owned()], &[]));
     }

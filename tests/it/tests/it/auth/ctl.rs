@@ -143,10 +143,12 @@ fn run_script(ctl: &Ctl, urls: &[String]) -> Vec<(String, Reply)> {
                 command.split(' ').map(|word| if word == "''" { "" } else { word }).collect();
             let response = ctl.run_with_input(&words, input);
             match (&words[..], response.code) {
- ([.., "auth", "enable"], Some(0)) => read_everywhere(urls, &["--user=root:r00t-s3cret", "get", "a"]),
- ([.., "auth", "disable"], Some(0)) => read_everywhere(urls, &["get", "a"]),
- _ => {}
- }
+                ([.., "auth", "enable"], Some(0)) => {
+                    read_everywhere(urls, &["--user=root:r00t-s3cret", "get", "a"])
+                }
+                ([.., "auth", "disable"], Some(0)) => read_everywhere(urls, &["get", "a"]),
+                _ => {}
+            }
             ((*line).to_owned(), response)
         })
         .collect()

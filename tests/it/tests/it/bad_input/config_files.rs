@@ -1,4 +1,4 @@
-//! `etcd config check` with mistakes in a configuration file.
+//! `etcd config check` with errors in a configuration file.
 
 use etcd_it::{Scratch, Server, is_go_3_4};
 
@@ -13,7 +13,7 @@ const VALID: [(&str, &str); 6] = [
 ];
 
 /// Lines that replace or complete those of the valid file, and the expected text. `-` removes a setting.
-const MISTAKES: &[(&str, &str)] = &[
+const ERRORS: &[(&str, &str)] = &[
     ("name: infra9", r#"couldn't find local name "infra9" in the initial cluster configuration"#),
     (
         "initial-cluster-state: existing\ninitial-cluster: infra7=http://127.0.0.1:2380",
@@ -81,7 +81,7 @@ fn file(changes: &str) -> String {
 }
 
 #[test]
-fn every_mistake_in_a_file_is_found() {
+fn every_error_in_a_file_is_found() {
     if is_go_3_4() {
         eprintln!("NOT TESTED: etcd config check: only this server has it");
         return;
@@ -93,11 +93,11 @@ fn every_mistake_in_a_file_is_found() {
         Server::start(&scratch, ["config", "check", "--config-file", &path]).wait()
     };
     assert_eq!(check("").code, Some(0));
-    for (changes, message) in MISTAKES {
+    for (changes, message) in ERRORS {
         let ended = check(changes);
         assert_eq!(ended.code, Some(1), "{changes}: {ended:?}");
         assert!(ended.stderr.contains(message), "{changes}: {message:?} is not in:\n{}", ended.stderr);
     }
     let several = check("election-timeout: 60000\nauto-compaction-mode: foo\nname: infra9");
-    assert_eq!(several.human_lines().len(), 3, "all mistakes are reported at once: {several:?}");
+    assert_eq!(several.human_lines().len(), 3, "all errors are reported at once: {several:?}");
 }

@@ -6,7 +6,9 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::time::Duration;
 
-use etcd_it::{Ctl, DEADLINE, Scratch, Server, TestCluster, cluster, has_failpoints, is_go_3_4, runtime, server, start};
+use etcd_it::{
+    Ctl, DEADLINE, Scratch, Server, TestCluster, cluster, has_failpoints, is_go_3_4, runtime, server, start,
+};
 use etcd_testkit::{Leaf, MemberSpec, wait_until};
 
 use super::prometheus::{Alert, Fired, rules};
@@ -59,7 +61,9 @@ fn every_alert_has_a_failure() {
 fn run(name: &str, failure: fn(Alert) -> Fired) {
     if is_go_3_4() {
         eprintln!("NOT TESTED: {name}: the alerts are for this server");
-    } else if (name != NEEDS_FAILPOINTS || has_failpoints()) && let Some(alert) = Alert::named(name) {
+    } else if (name != NEEDS_FAILPOINTS || has_failpoints())
+        && let Some(alert) = Alert::named(name)
+    {
         failure(alert);
     }
 }

@@ -138,7 +138,7 @@ impl Side {
         let request = self.request(actor, tokio_stream::once(request));
         let mut responses =
             LeaseClient::new(self.channel.clone()).lease_keep_alive(request).await?.into_inner();
-        responses.message().await?.ok_or_else(|| Status::ok("no answer"))
+        responses.message().await?.ok_or_else(|| Status::ok("no response"))
     }
 }
 

@@ -227,7 +227,7 @@ pub(super) fn same_creation(
     if *ours == expected {
         return Ok(());
     }
-    Err(format!("the answer to {create:?}\n  ours   {ours:?}\n  theirs {theirs:?}"))
+    Err(format!("the response to {create:?}\n  ours   {ours:?}\n  theirs {theirs:?}"))
 }
 
 fn is_right_reason(ours: &str, theirs: &str, _create: &WatchCreateRequest) -> bool {

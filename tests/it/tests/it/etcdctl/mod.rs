@@ -66,7 +66,7 @@ fn compare(version: Version, lines: impl Iterator<Item = (How, String)>) {
     let lines: Vec<(How, String)> = lines.collect();
     let [ours, our_server, our_ctl, go] = sides.each(|side| {
         let hidden = Replacements::of(side);
-        lines.iter().map(|(how, line)| respond(side, &hidden, *how, line)).collect::<Vec<Reply>>()
+        lines.iter().map(|(how, line)| run_line(side, &hidden, *how, line)).collect::<Vec<Reply>>()
     });
     let mut different = Vec::new();
     for (at, (how, line)) in lines.iter().enumerate() {
@@ -75,7 +75,7 @@ fn compare(version: Version, lines: impl Iterator<Item = (How, String)>) {
                 different.push(format!("{what}: etcdctl {line}\n  ours   {ours:?}\n  theirs {theirs:?}"));
             }
         };
-        check("server", has_responded(*how, &our_server[at], &go[at]), &our_server[at], &go[at]);
+        check("server", is_same_response(*how, &our_server[at], &go[at]), &our_server[at], &go[at]);
         for (what, ours, theirs) in [
             ("etcdctl with this server", &ours[at], &our_server[at]),
             ("etcdctl with Go's server", &our_ctl[at], &go[at]),
@@ -86,8 +86,8 @@ fn compare(version: Version, lines: impl Iterator<Item = (How, String)>) {
     assert!(different.is_empty(), "{}", different.join("\n"));
 }
 
-/// Returns whether this server has answered Go's `etcdctl` as Go's server has.
-fn has_responded(how: How, ours: &Reply, theirs: &Reply) -> bool {
+/// Returns whether Go's `etcdctl` has got the same response from this server as from Go's.
+fn is_same_response(how: How, ours: &Reply, theirs: &Reply) -> bool {
     match how {
         How::Same | How::Shape | How::AnyOrder => ours == theirs,
         How::Begins(start) => ours.code == theirs.code && ours.stdout.starts_with(start),
@@ -96,7 +96,7 @@ fn has_responded(how: How, ours: &Reply, theirs: &Reply) -> bool {
 }
 
 /// Returns the output of one line of the script, without values that are different in two clusters.
-fn respond(side: &Side, hidden: &Replacements, how: How, line: &str) -> Reply {
+fn run_line(side: &Side, hidden: &Replacements, how: How, line: &str) -> Reply {
     let line = hidden.fill(line, side);
     let (command, input) = line.split_once(" < ").unwrap_or((&line, ""));
     let words: Vec<&str> = command.split(' ').map(|word| if word == "''" { "" } else { word }).collect();

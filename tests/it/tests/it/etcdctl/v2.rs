@@ -133,7 +133,7 @@ fn two() -> Option<[Side; 2]> {
 }
 
 /// Returns the output of one line of the script, without values that are different in two clusters.
-fn respond(side: &Side, hidden: &Replacements, line: &str) -> Reply {
+fn run_line(side: &Side, hidden: &Replacements, line: &str) -> Reply {
     let line = hidden.fill(line, side);
     let (command, input) = line.split_once(" < ").unwrap_or((&line, ""));
     let words: Vec<&str> = command.split(' ').collect();
@@ -174,7 +174,7 @@ fn v2_commands_have_the_output_of_a_real_etcd() {
     let hidden = sides.each_ref().map(Replacements::of);
     let mut different = Vec::new();
     for (how, line) in LINES {
-        let [ours, theirs] = [0, 1].map(|side| respond(&sides[side], &hidden[side], line));
+        let [ours, theirs] = [0, 1].map(|side| run_line(&sides[side], &hidden[side], line));
         let is_right = match how {
             Same => ours == theirs,
             Refused => is_refused(line, &ours),

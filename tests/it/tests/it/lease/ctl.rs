@@ -15,8 +15,8 @@ fn grant_keep_alive_timetolive_list_and_revoke() {
     for url in cluster.client_urls() {
         let Some(ctl) = Ctl::new(&[url]) else { return };
         // After this read, the member has applied the previous round.
- assert_eq!(ctl.ok(&["get", "b"]), "");
- assert_eq!(ctl.ok(&["lease", "list"]), "found 0 leases\n");
+        assert_eq!(ctl.ok(&["get", "b"]), "");
+        assert_eq!(ctl.ok(&["lease", "list"]), "found 0 leases\n");
         let id = granted(&ctl.ok(&["lease", "grant", "600"]), 600);
         for key in ["b", "a"] {
             assert_eq!(ctl.ok(&["put", key, "v", &format!("--lease={id}")]), "OK\n");

@@ -42,7 +42,7 @@ pub(super) struct Clients {
 #[derive(Default)]
 struct Shared {
     history: Mutex<History>,
-    answered: AtomicUsize,
+    responses: AtomicUsize,
     values: AtomicU32,
     over: AtomicBool,
 }
@@ -69,7 +69,7 @@ impl Clients {
 
     /// Waits until `more` further operations have ended.
     pub(super) fn wait_for_responses(&self, more: usize) {
-        wait_for_more("answer", more, || self.shared.answered.load(Ordering::Relaxed));
+        wait_for_more("response", more, || self.shared.responses.load(Ordering::Relaxed));
     }
 
     /// Stops the clients and returns their history.
@@ -130,7 +130,7 @@ async fn work(mut members: Vec<KvClient<Channel>>, mut random: StdRng, shared: A
                     seen[key] = if output.wrote { output.revision } else { modified };
                 }
                 shared.history.lock().unwrap().complete(id, output);
-                shared.answered.fetch_add(1, Ordering::Relaxed);
+                shared.responses.fetch_add(1, Ordering::Relaxed);
             }
             Err(status) => {
                 if matches!(op, Op::Get(_)) || was_not_sent(&status) {

@@ -143,7 +143,7 @@ async fn wait_for_keys_of(client: &mut Client, prefix: &str, expected: &[&str]) 
 
 /// Returns the next leader of a stream: its value, the revision of the header, and the revision of the pair.
 async fn observed(stream: &mut Streaming<LeaderResponse>) -> (String, i64, i64) {
-    let next = tokio::time::timeout(DEADLINE, stream.message()).await.expect("an answer in time");
+    let next = tokio::time::timeout(DEADLINE, stream.message()).await.expect("a response in time");
     let LeaderResponse { header, kv } = next.unwrap().expect("the stream has not ended");
     let kv = kv.unwrap();
     (text(&kv.value).to_owned(), header.unwrap().revision, kv.mod_revision)

@@ -136,8 +136,8 @@ fn an_expired_lease_releases_the_lock() {
             let short = client.lease_grant(2, None).await.unwrap().id();
             match services.lock("ends", short).await {
                 // On a slow machine, the lease may expire before it has the lock.
- Err(status) if status.message() == "etcdserver: requested lease not found" => {}
- Err(status) if status.message() == "mutex: session is expired" => {}
+                Err(status) if status.message() == "etcdserver: requested lease not found" => {}
+                Err(status) if status.message() == "mutex: session is expired" => {}
                 outcome => break drop(outcome.unwrap()),
             }
         }

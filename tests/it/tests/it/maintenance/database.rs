@@ -68,10 +68,14 @@ fn defragmentation_does_not_block_clients_or_lose_data() {
         client.compact(revision, Some(CompactionOptions::new().with_physical())).await.unwrap();
     });
     // The response only waits for the compaction of one member.
- for member in 0..3 {
- cluster.wait_for_metric(member, "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count", |count| count > 0.0);
- }
- let writer = Writer::start(&runtime, urls[1].clone());
+    for member in 0..3 {
+        cluster.wait_for_metric(
+            member,
+            "etcd_debugging_mvcc_db_compaction_total_duration_milliseconds_count",
+            |count| count > 0.0,
+        );
+    }
+    let writer = Writer::start(&runtime, urls[1].clone());
     let before: Vec<u64> = (0..3).map(size).collect();
     let said = ctl.ok(&["defrag"]);
     assert_eq!(said.lines().count(), 3, "{said}");

@@ -122,10 +122,13 @@ fn a_downgrade_is_validated_started_and_canceled() {
         response.body_mut().read_to_string().unwrap()
     };
     for member in 0..3 {
- // The downgrade may have ended already, but only after the version was lowered.
- let enabled = asked(member);
- assert!(enabled == "true" || cluster.member(member).probe().version().unwrap().cluster == "3.6.0", "{enabled}");
- }
+        // The downgrade may have ended already, but only after the version was lowered.
+        let enabled = asked(member);
+        assert!(
+            enabled == "true" || cluster.member(member).probe().version().unwrap().cluster == "3.6.0",
+            "{enabled}"
+        );
+    }
     let lowered = cluster.wait("the cluster to be at 3.6", |members| {
         let versions: Vec<_> = members.iter().filter_map(|member| member.probe().version().ok()).collect();
         let low = versions.len() == 3 && versions.iter().all(|version| version.cluster == "3.6.0");

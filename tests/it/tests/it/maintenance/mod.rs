@@ -1,9 +1,9 @@
 //! Maintenance of a cluster with clients of other projects.
 
 mod alarms;
-mod answers;
 mod compaction;
 mod corruption;
 mod database;
 mod leadership;
 mod ranges;
+mod responses;

@@ -110,7 +110,7 @@ fn a_learner_serves_only_local_reads() {
     let at_first = Cluster::at(hosts.specs[0].client_url());
     at_first.add(&hosts.specs[1], true);
     let mut learner = join(&hosts, 1, &[0]);
- learner.wait_for_output("ready to serve client requests");
+    learner.wait_for_output("ready to serve client requests");
     let runtime = etcd_it::runtime();
     runtime.block_on(async {
         let mut writer = Client::connect([hosts.specs[0].client_url()], None).await.unwrap();

@@ -43,7 +43,7 @@ impl Mixed {
 
     /// Starts a new cluster that needs no program of Go's etcd.
     pub(crate) fn of_this_server(members: usize) -> Self {
- let cluster = Self { etcdctl: Some(etcdctl()), ..Self::empty() };
+        let cluster = Self { etcdctl: Some(etcdctl()), ..Self::empty() };
         cluster.with_members(&vec![server().as_path(); members], &[])
     }
 
@@ -98,7 +98,7 @@ impl Mixed {
         let mut arguments = self.spec(index).arguments(&specs, "mixed");
         arguments.push(format!("--initial-cluster-state={state}").into());
         arguments.push(etcd_it::ELECTION_TIMEOUT.into());
- arguments.extend(self.flags.iter().map(Into::into));
+        arguments.extend(self.flags.iter().map(Into::into));
         // With this variable, Go's etcd verifies its own state.
         let variables = [("ETCD_VERIFY", "all")];
         let server = Server::start_program(program, &self.scratch, arguments, &variables);

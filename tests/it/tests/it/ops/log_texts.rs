@@ -90,9 +90,11 @@ fn a_request_without_a_quorum_is_logged_with_the_step_that_did_not_end() {
         let put = tokio::time::timeout(Duration::from_secs(2), client.put("key", "value", None)).await;
         assert!(put.is_err(), "{put:?}");
         // A leader would look up the lease itself.
-        let alone = wait_until("the member to have no leader", DEADLINE, || match Probe::of(&hosts.specs[0]).metrics() {
-            Ok(metrics) if !metrics.has_leader() => Ok(()),
-            other => Err(format!("{:?}", other.err())),
+        let alone = wait_until("the member to have no leader", DEADLINE, || {
+            match Probe::of(&hosts.specs[0]).metrics() {
+                Ok(metrics) if !metrics.has_leader() => Ok(()),
+                other => Err(format!("{:?}", other.err())),
+            }
         });
         alone.unwrap();
         let mut leases = client.lease_client();

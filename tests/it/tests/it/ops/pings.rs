@@ -155,8 +155,8 @@ fn clients_with_a_correct_interval_stay_connected() {
         pinger.watch();
         for _ in 0..8 {
             pinger.ping().unwrap();
-            let answered = Instant::now();
-            while answered.elapsed() < Duration::from_millis(150) {
+            let acknowledged = Instant::now();
+            while acknowledged.elapsed() < Duration::from_millis(150) {
                 std::thread::sleep(Duration::from_millis(10)); // between two looks
             }
         }

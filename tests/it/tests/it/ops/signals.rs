@@ -37,8 +37,8 @@ fn sigterm_and_sigint_stop_a_member() {
 fn a_member_that_waits_for_its_cluster_can_be_stopped() {
     let lone = SingleMember::new();
     // Its ports stay reserved, so that no member of another test responds there.
- let mut other = SingleMember::new();
- other.spec.name = "infra1".to_owned();
+    let mut other = SingleMember::new();
+    other.spec.name = "infra1".to_owned();
     let arguments = lone.arguments_in(&[lone.spec.clone(), other.spec.clone()], "etcd-it");
     let server = etcd_it::Server::start(&lone.scratch, arguments);
     etcd_testkit::wait_until("its peer port to name both members", etcd_it::DEADLINE, || {

@@ -73,7 +73,7 @@ fn endpoints_from_dns() {
 }
 
 #[test]
-fn mistakes_in_flags() {
+fn invalid_flags() {
     let scratch = Scratch::new();
     for (flags, expected) in [
         (

@@ -39,16 +39,16 @@ fn put(value: &str) -> Vec<(EventType, String)> {
 
 #[test]
 fn etcdctl_works_as_with_a_member() {
- let (mut cluster, runtime) = (start(cluster(3)), runtime());
+    let (mut cluster, runtime) = (start(cluster(3)), runtime());
     let proxy = proxy(&cluster, &[]);
     for ctl in controls(&[proxy.url()]) {
         assert_eq!(ctl.ok(&["put", "key", "1"]), "OK\n");
         // The proxy may send a serializable read to any member.
- cluster.equal_hashes(&runtime);
- assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n1\n");
+        cluster.equal_hashes(&runtime);
+        assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n1\n");
         assert_eq!(ctl.ok(&["put", "key", "2", "--prev-kv"]), "OK\nkey\n1\n");
         cluster.equal_hashes(&runtime);
- assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n2\n", "the cache is up to date");
+        assert_eq!(ctl.ok(&["get", "key", "--consistency=s"]), "key\n2\n", "the cache is up to date");
         let txn = "value(\"key\") = \"2\"\n\nput key 3\nget key\n\n\n";
         assert_eq!(ctl.run_with_input(&["txn"], txn).stdout, "SUCCESS\n\nOK\n\nkey\n3\n");
 
@@ -212,7 +212,7 @@ fn a_member_that_hangs_does_not_block_watches() {
 async fn wait_until_written(client: &mut Client, key: &str, value: &str) -> usize {
     let before = version(client, key).await;
     let begun = Instant::now();
- while begun.elapsed() < DEADLINE {
+    while begun.elapsed() < DEADLINE {
         if client.put(key, value, None).await.is_ok() {
             return usize::try_from(version(client, key).await - before).unwrap();
         }
@@ -223,7 +223,7 @@ async fn wait_until_written(client: &mut Client, key: &str, value: &str) -> usiz
 
 async fn version(client: &mut Client, key: &str) -> i64 {
     let begun = Instant::now();
- while begun.elapsed() < DEADLINE {
+    while begun.elapsed() < DEADLINE {
         if let Ok(response) = client.get(key, None).await {
             return response.kvs().first().map_or(0, etcd_client::KeyValue::version);
         }

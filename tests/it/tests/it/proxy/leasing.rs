@@ -93,8 +93,8 @@ fn an_owned_key_is_read_without_the_members() {
 fn reads_are_never_stale() {
     const KEYS: [&str; 3] = ["a", "b", "c"];
     const DURATION: Duration = Duration::from_secs(10);
- /// Requests of each client, however long they take.
- const AT_LEAST: i64 = 10;
+    /// Requests of each client, however long they take.
+    const AT_LEAST: i64 = 10;
     let cluster = start(cluster(3));
     let proxies = [proxy(&cluster, &[PREFIX]), proxy(&cluster, &[PREFIX])];
     runtime().block_on(async {
@@ -114,7 +114,6 @@ fn reads_are_never_stale() {
                             newest.fetch_max(value, Ordering::SeqCst);
                             reads += 1;
                         }
-                        
                     });
                 }
             }

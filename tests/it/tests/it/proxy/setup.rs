@@ -104,7 +104,7 @@ fn profiles() {
 }
 
 #[test]
-fn mistakes_in_flags() {
+fn invalid_flags() {
     let scratch = Scratch::new();
     for (flags, expected) in [
         (&["--resolver-prefix=a"][..], "invalid resolver-ttl 0"),

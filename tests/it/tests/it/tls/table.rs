@@ -44,11 +44,11 @@ impl Verdict {
 
 /// Returns whether Go's etcd is under test.
 fn is_go() -> bool {
-    static ANSWER: LazyLock<bool> = LazyLock::new(|| {
+    static IS_GO: LazyLock<bool> = LazyLock::new(|| {
         let output = Command::new(etcd_it::server()).arg("--version").output().unwrap();
         String::from_utf8_lossy(&output.stdout).contains("Go Version")
     });
-    *ANSWER
+    *IS_GO
 }
 
 /// Returns whether the tables apply, and `openssl` is installed.

@@ -65,10 +65,12 @@ fn events_are_complete_in_order_and_without_duplicates() {
             put(&mut client, "w/b", "5").await;
             let mut seen = Vec::new();
             // A watcher that is behind may get two revisions in one response.
- while seen.len() < 5 {
- let response = stream.next().await;
- seen.extend(response.events.iter().map(|event| format!("{}: {}", response.watch_id, show(event))));
- }
+            while seen.len() < 5 {
+                let response = stream.next().await;
+                seen.extend(
+                    response.events.iter().map(|event| format!("{}: {}", response.watch_id, show(event))),
+                );
+            }
             seen.sort_unstable();
             let (four, five) = (revision + 1, revision + 2);
             assert_eq!(
@@ -99,8 +101,8 @@ fn previous_pairs_and_filters() {
         for url in cluster.client_urls() {
             let mut client = connect(&url).await;
             read_barrier(&client).await;
- let mut stream = Stream::open(&url).await;
- let with = |filters: &[FilterType]| WatchCreateRequest {
+            let mut stream = Stream::open(&url).await;
+            let with = |filters: &[FilterType]| WatchCreateRequest {
                 filters: filters.iter().map(|filter| *filter as i32).collect(),
                 prev_kv: true,
                 ..key("k")
@@ -260,7 +262,7 @@ fn progress_is_sent_on_request_and_periodically() {
         for url in cluster.client_urls() {
             let mut client = connect(&url).await;
             // This member may be behind, and the new watcher must get no old events.
- read_barrier(&client).await;
+            read_barrier(&client).await;
             let mut stream = Stream::open(&url).await;
             stream.created(key("k")).await;
             stream.created(WatchCreateRequest { start_revision: 1, ..key("j") }).await;

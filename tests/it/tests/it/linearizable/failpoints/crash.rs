@@ -29,7 +29,9 @@ pub(super) fn crash(load: &mut Load, case: &Case) -> usize {
         }
         // After an election, another member has the role. The first one must not end later.
         let member = load.cluster.member(victim);
-        if has_role(&load.cluster, victim, case.role) == Some(false) && member.failpoints().clear(case.place).is_ok() {
+        if has_role(&load.cluster, victim, case.role) == Some(false)
+            && member.failpoints().clear(case.place).is_ok()
+        {
             victim = choose(load, case.role);
             set(&load.cluster, victim, case.place);
         }
@@ -74,9 +76,9 @@ fn provoke(load: &mut Load, case: &Case, victim: usize) {
         Cause::Load => {}
         Cause::Start | Cause::Snapshot => {
             // A slow member needs a snapshot without this restart.
- if load.cluster.kill(victim).is_err() {
- return;
- }
+            if load.cluster.kill(victim).is_err() {
+                return;
+            }
             if case.cause == Cause::Snapshot {
                 load.clients.wait_for_responses(MISSED);
             }

@@ -36,8 +36,8 @@ fn a_member_that_ends_while_a_slow_reader_goes_on_loses_nothing() {
     });
     put_many(&runtime, &urls[1..], "large", VALUES, BYTES);
     // The reader only falls behind if its member has all values before it goes on.
- cluster.equal_hashes(&runtime);
- cluster.member(0).failpoints().set(SLOW_READER, "panic").unwrap();
+    cluster.equal_hashes(&runtime);
+    cluster.member(0).failpoints().set(SLOW_READER, "panic").unwrap();
     runtime.block_on(async { while let Ok(Some(_)) = responses.message().await {} });
     wait_until("the member to end", DEADLINE, || {
         if cluster.has_ended(0) { Ok(()) } else { Err("it is running".to_owned()) }

@@ -154,16 +154,16 @@ fn check(cases: &[Case], versions: &[&str]) {
     let own = pki.usual();
     let chains: Vec<_> = cases.iter().map(|(_, certificates, _)| pki.chain(certificates)).collect();
     let member = start_member(&own, &bundle(&pki.scratch, chains.iter().chain([&own])), &[]);
-    let mut errors = Mismatches::default();
+    let mut mismatches = Mismatches::default();
     for ((name, _, [of_client, of_server]), files) in cases.iter().zip(&chains) {
         for version in versions {
-            errors.note(name, check_ports(&member, Some(files), version, *of_client));
+            mismatches.note(name, check_ports(&member, Some(files), version, *of_client));
             if *of_server != NOT_SENT {
-                errors.note(name, check_etcdctl(&pki, files, "127.0.0.1", version, *of_server, ALERT));
+                mismatches.note(name, check_etcdctl(&pki, files, "127.0.0.1", version, *of_server, ALERT));
             }
         }
     }
-    errors.assert_none();
+    mismatches.assert_none();
 }
 
 #[test]

@@ -78,7 +78,7 @@ fn files_are_read_as_in_etcd_3_7_1() {
         return;
     }
     let pki = Pki::default();
-    let mut errors = Mismatches::default();
+    let mut mismatches = Mismatches::default();
     for (name, leaf, convert, change, verdict) in CASES {
         let made = pki.chain(&["", leaf]);
         pki.openssl(&format!("{convert} -in {} -out converted", made.key));
@@ -91,9 +91,9 @@ fn files_are_read_as_in_etcd_3_7_1() {
             others: None,
             key: pki.write("key", &texts.key),
         };
-        errors.note(name, check(&files, verdict));
+        mismatches.note(name, check(&files, verdict));
     }
-    errors.assert_none();
+    mismatches.assert_none();
 }
 
 #[test]
@@ -121,9 +121,9 @@ fn a_revoked_serial_number_counts_for_all_issuers_as_in_etcd_3_7_1() {
     let flags = ["client", "peer"].map(|port| format!("--{port}-crl-file={}", pki.scratch.text("crl.der")));
     let trusted = bundle(&pki.scratch, cases.iter().map(|(_, files, _)| files).chain([&own]));
     let member = start_member(&own, &trusted, &[&flags[0], &flags[1]]);
-    let mut errors = Mismatches::default();
+    let mut mismatches = Mismatches::default();
     for (name, files, verdict) in &cases {
-        errors.note(name, check_ports(&member, Some(files), "", *verdict));
+        mismatches.note(name, check_ports(&member, Some(files), "", *verdict));
     }
-    errors.assert_none();
+    mismatches.assert_none();
 }

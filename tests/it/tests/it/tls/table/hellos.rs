@@ -60,18 +60,18 @@ fn hellos_are_judged_as_in_etcd_3_7_1() {
     let pki = Pki::default();
     let own = pki.usual();
     let member = start_member(&own, &own.trusted, &[]);
-    let mut errors = Mismatches::default();
+    let mut mismatches = Mismatches::default();
     for (arguments, verdict) in BOTH_ROLES.into_iter().chain(CLIENTS) {
-        errors.note("hello", check_ports(&member, Some(&own), arguments, verdict));
+        mismatches.note("hello", check_ports(&member, Some(&own), arguments, verdict));
     }
     for (arguments, verdict) in BOTH_ROLES {
-        errors.note("hello", check_etcdctl(&pki, &own, "127.0.0.1", arguments, verdict, MISMATCH));
+        mismatches.note("hello", check_etcdctl(&pki, &own, "127.0.0.1", arguments, verdict, MISMATCH));
     }
     for version in ["-tls1_2", "-tls1_3"] {
         let verdict = Refused("tls: client didn't provide a certificate");
-        errors.note("no certificate", check_ports(&member, None, version, verdict));
+        mismatches.note("no certificate", check_ports(&member, None, version, verdict));
     }
-    errors.assert_none();
+    mismatches.assert_none();
 }
 
 /// Sends a request with rustls, because OpenSSL 3.0 has no ML-KEM. Returns the group and the kind of the handshake.

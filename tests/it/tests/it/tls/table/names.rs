@@ -38,13 +38,13 @@ fn allowed_host_names_match_as_in_etcd_3_7_1() {
     let flags = ["client", "peer"].map(|port| format!("--{port}-cert-allowed-hostname={names},127.0.0.1"));
     let flags = [&flags[0], &flags[1], "--peer-skip-client-san-verification"];
     let member = start_member(&own, &bundle(&pki.scratch, chains.iter().chain([&own])), &flags);
-    let mut errors = Mismatches::default();
+    let mut mismatches = Mismatches::default();
     for ((name, _, is_allowed), files) in ALLOWED.iter().zip(&chains) {
         let verdict =
             if *is_allowed { Accepted } else { Refused("client certificate authentication failed") };
-        errors.note(name, check_ports(&member, Some(files), "", verdict));
+        mismatches.note(name, check_ports(&member, Some(files), "", verdict));
     }
-    errors.assert_none();
+    mismatches.assert_none();
 }
 
 #[test]
@@ -66,12 +66,12 @@ fn the_address_of_a_peer_matches_as_in_etcd_3_7_1() {
     let own = pki.usual();
     let chains = cases.map(|(leaf, _)| pki.chain(&["", leaf]));
     let (lone, server) = start_member(&own, &bundle(&pki.scratch, chains.iter().chain([&own])), &[]);
-    let mut errors = Mismatches::default();
+    let mut mismatches = Mismatches::default();
     for ((leaf, verdict), files) in cases.iter().zip(&chains) {
-        errors
+        mismatches
             .note(leaf, check_port(&server, lone.spec.peer_port, Some(files), "-bind 127.0.0.9:0", *verdict));
     }
-    errors.assert_none();
+    mismatches.assert_none();
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn the_name_of_a_server_matches_as_in_etcdctl_3_7_1() {
         return;
     }
     let pki = Pki::default();
-    let mut errors = Mismatches::default();
+    let mut mismatches = Mismatches::default();
     for (host, leaf, is_valid) in [
         ("localhost", "subjectAltName=DNS:LocalHost", true),
         ("localhost", "subjectAltName=DNS:a b,DNS:*.*.test,DNS:host:2379,DNS:localhost", true),
@@ -92,7 +92,7 @@ fn the_name_of_a_server_matches_as_in_etcdctl_3_7_1() {
         ("127.0.0.1", "subjectAltName=IP:127.0.0.2,IP:0.0.0.0", false),
     ] {
         let verdict = if is_valid { Accepted } else { Refused("") };
-        errors.note(leaf, check_etcdctl(&pki, &pki.chain(&["", leaf]), host, "", verdict, ALERT));
+        mismatches.note(leaf, check_etcdctl(&pki, &pki.chain(&["", leaf]), host, "", verdict, ALERT));
     }
-    errors.assert_none();
+    mismatches.assert_none();
 }

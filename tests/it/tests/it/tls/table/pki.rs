@@ -62,7 +62,7 @@ impl<'a> Words<'a> {
     }
 
     fn flag(&mut self, name: &str, default: bool) -> bool {
-        self.take(name).map_or(default, |response| response == "yes")
+        self.take(name).map_or(default, |value| value == "yes")
     }
 
     /// Returns the words that were not taken, as a file of extensions.

@@ -1,7 +1,7 @@
 //! Too large responses, and clients that do not read their responses.
 
 use bytes::Bytes;
-use etcd_it::{ TestCluster, cluster, is_go_3_4, runtime, start};
+use etcd_it::{TestCluster, cluster, is_go_3_4, runtime, start};
 use etcd_proto::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 use etcd_proto::etcdserverpb::request_op::Request;
@@ -88,10 +88,10 @@ fn transactions_with_too_large_responses_are_rejected() {
         let response = client.txn(txn((0..50).map(|_| get("own")).chain([put("small")]))).await.unwrap();
         assert_eq!(response.responses.len(), 51);
         // This response is only too large because of the transaction's own writes, so the transaction is proposed.
-        let unanswered = client.txn(txn([put("new")].into_iter().chain(many("new")))).await.unwrap_err();
-        assert_eq!(unanswered.code(), Code::ResourceExhausted);
+        let applied = client.txn(txn([put("new")].into_iter().chain(many("new")))).await.unwrap_err();
+        assert_eq!(applied.code(), Code::ResourceExhausted);
         assert_eq!(
-            unanswered.message(),
+            applied.message(),
             "etcdserver: the request was applied, but there is no answer: the answer is larger than 64 MiB, \
              read less at once"
         );
@@ -151,7 +151,7 @@ fn unread_ranges_do_not_block_other_clients() {
         }
         let mut client = Client::connect(&cluster).await.0;
         // If the streams kept their slots, the member would refuse this range after some seconds.
- assert_eq!(client.range(all()).await.unwrap().into_inner().count, 100);
+        assert_eq!(client.range(all()).await.unwrap().into_inner().count, 100);
         drop(unread);
     });
 }
@@ -221,7 +221,7 @@ fn responses_wait_until_the_client_has_read_others() {
     }
     const CALLS: usize = 60;
     let cluster = start(cluster(1));
-    let answered = || {
+    let handled = || {
         let name = r#"grpc_server_handled_total{grpc_code="OK",grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"}"#;
         let metrics = cluster.member(0).probe().metrics().unwrap();
         metrics
@@ -234,7 +234,7 @@ fn responses_wait_until_the_client_has_read_others() {
         let endpoint = Endpoint::from_shared(cluster.client_urls()[0].clone()).unwrap();
         let channel = endpoint.initial_stream_window_size(100_000).connect().await.unwrap();
         Client(KvClient::new(channel.clone())).txn(txn([put("large")])).await.unwrap();
-        let before: usize = answered();
+        let before: usize = handled();
         let mut calls: JoinSet<_> = (0..CALLS).map(|_| get_unread(channel.clone())).collect();
         let mut unread = Vec::new();
         while unread.len() < 31 {
@@ -242,8 +242,8 @@ fn responses_wait_until_the_client_has_read_others() {
         }
         // A write on the same connection, after the reads.
         Client(KvClient::new(channel.clone())).txn(txn([put("other")])).await.unwrap();
-        let made = answered() - before;
-        assert!((31..=33).contains(&made), "{made} answers of 1 MiB for 32 MiB");
+        let made = handled() - before;
+        assert!((31..=33).contains(&made), "{made} responses of 1 MiB for 32 MiB");
         for _ in 0..CALLS {
             let mut response = match unread.pop() {
                 Some(response) => response,
