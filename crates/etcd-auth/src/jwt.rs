@@ -1,4 +1,6 @@
 //! JSON Web Tokens: a user and a revision, with a signature.
+//!
+//! The crate `jsonwebtoken` has no ES512, which etcd accepts.
 
 mod algorithm;
 mod key;

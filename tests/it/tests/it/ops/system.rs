@@ -41,9 +41,12 @@ fn a_member_locks_its_memory_or_names_the_limit() {
 fn the_log_goes_to_the_journal() {
     const MOUNT: &str = "mount -t tmpfs none /run && mkdir -p /run/systemd/journal";
     let trial = Command::new("unshare").args(["-rm", "sh", "-c", MOUNT]).output();
-    if is_go_3_4() || !trial.is_ok_and(|output| output.status.success()) {
-        eprintln!("NOT TESTED: the journal: it needs this server and a mount namespace");
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: the journal: it needs this server");
         return;
+    }
+    if !trial.is_ok_and(|output| output.status.success()) {
+        return etcd_it::skip("mount namespaces cannot be created");
     }
     let lone = SingleMember::new();
     let journal = UnixDatagram::bind(lone.scratch.join("socket")).unwrap();
