@@ -5,7 +5,8 @@ use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use etcd_membership::{Quoted, QuotedList, Url, Urls};
+use etcd_go_syntax::{Quoted, QuotedList};
+use etcd_membership::{Url, Urls};
 use etcd_net::{Address, Resolver};
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::{info, warn};

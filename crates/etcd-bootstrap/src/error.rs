@@ -2,8 +2,9 @@
 
 use etcd_discovery::DiscoveryError;
 use etcd_dns::DnsError;
+use etcd_go_syntax::Quoted;
 use etcd_membership::{
-    ChangeError, Cluster, ClusterVersion, MemberId, NewClusterError, Quoted, UrlError, Urls, UrlsMap,
+    ChangeError, Cluster, ClusterVersion, MemberId, NewClusterError, UrlError, Urls, UrlsMap,
 };
 
 use crate::compare::CompareError;

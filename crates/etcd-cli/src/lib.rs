@@ -26,7 +26,6 @@
 
 mod command_line_error;
 mod failure;
-pub mod go;
 mod options;
 mod progress;
 pub mod screen;
@@ -34,6 +33,7 @@ pub mod table;
 mod word_order;
 
 pub use command_line_error::{CommandLineError, parse_words};
+pub use etcd_go_syntax as go;
 pub use failure::{Code, Failure, chain};
 pub use options::{Suggested, with_go_syntax, with_simple_flags};
 pub use progress::Progress;

@@ -75,7 +75,7 @@ impl File {
             }
             Err((BadValue::Syntax(reason), text)) => {
                 let shown = if flag.secret { "***".to_owned() } else { text };
-                let shown = etcd_membership::Quoted(&shown).to_string();
+                let shown = etcd_go_syntax::Quoted(&shown).to_string();
                 let error = match flag.kind {
                     Kind::Urls => format!("unexpected error setting up {path}: {reason}"),
                     _ => format!("invalid value {shown} for {path}: {reason}"),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::config::Config;
-use crate::value::parse_bool;
+use etcd_go_syntax::parse_bool;
 
 /// Name, default, and whether it is an alpha feature.
 const KNOWN: &[(&str, bool, bool)] = &[
@@ -30,11 +30,8 @@ pub(crate) fn parse(text: &str) -> Result<BTreeMap<&'static str, bool>, String> 
     for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {
         let (name, value) = item.split_once('=').ok_or_else(|| format!("missing bool value for {item}"))?;
         let (name, value) = (name.trim(), value.trim());
-        let value = parse_bool(value).ok_or_else(|| {
-            format!(
-                "invalid value of {name}={value}, err: strconv.ParseBool: parsing \"{value}\": invalid syntax"
-            )
-        })?;
+        let value =
+            parse_bool(value).map_err(|error| format!("invalid value of {name}={value}, err: {error}"))?;
         match name {
             "AllAlpha" => gates.extend(KNOWN.iter().filter(|gate| gate.2).map(|gate| (gate.0, value))),
             "AllBeta" => gates.extend(KNOWN.iter().filter(|gate| !gate.2).map(|gate| (gate.0, value))),

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::{fmt, fs, io};
 
-use etcd_membership::Quoted;
+use etcd_go_syntax::Quoted;
 
 use crate::argv::{self, CommandLine};
 use crate::config::Config;
@@ -133,7 +133,7 @@ pub(crate) fn gather(
     if let Some(word) = &line.positional {
         return Err(Failure::plain(vec![refuse_word(word)]));
     }
-    if last(&line, "version").is_some_and(|value| crate::value::parse_bool(value) == Some(true)) {
+    if last(&line, "version").is_some_and(|value| etcd_go_syntax::parse_bool(value) == Ok(true)) {
         return Ok(Gathered::Answer(Invocation::PrintVersion));
     }
     let environment = env::parse(env.into_iter());

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use etcd_membership::{Quoted, Urls};
+use etcd_go_syntax::{OUT_OF_RANGE, Quoted, parse_bool, parse_int, parse_uint};
+use etcd_membership::Urls;
 use figment::value::Value;
 
 use crate::duration;
@@ -21,18 +22,18 @@ pub(crate) enum BadValue {
 pub(crate) fn parse(flag: &FlagSpec, text: &str) -> Result<Value, BadValue> {
     let syntax = |reason: &str| BadValue::Syntax(reason.to_owned());
     Ok(match flag.kind {
-        Kind::Bool => Value::from(parse_bool(text).ok_or_else(|| syntax("parse error"))?),
-        Kind::Uint => Value::from(parse_uint(text).map_err(syntax)?),
+        Kind::Bool => Value::from(parse_bool(text).map_err(flag_error)?),
+        Kind::Uint => Value::from(parse_uint(text, 0).map_err(flag_error)?),
         Kind::Uint32 => {
-            let number = parse_uint(text).map_err(syntax)?;
-            Value::from(u32::try_from(number).map_err(|_| syntax("value out of range"))?)
+            let number = parse_uint(text, 0).map_err(flag_error)?;
+            Value::from(u32::try_from(number).map_err(|_| syntax(OUT_OF_RANGE))?)
         }
-        Kind::Int => Value::from(parse_int(text).map_err(syntax)?),
+        Kind::Int => Value::from(parse_int(text, 0).map_err(flag_error)?),
         Kind::Duration => {
             let value =
                 if duration::is_negative(text) { Some(Duration::ZERO) } else { duration::parse(text) };
             let value = value.ok_or_else(|| syntax("parse error"))?;
-            Value::from(u64::try_from(value.as_nanos()).map_err(|_| syntax("value out of range"))?)
+            Value::from(u64::try_from(value.as_nanos()).map_err(|_| syntax(OUT_OF_RANGE))?)
         }
         Kind::Text => Value::from(text),
         Kind::Ignored => Value::from(""),
@@ -88,41 +89,7 @@ fn parse_urls(text: &str) -> Result<Value, BadValue> {
     Ok(Value::from(urls.unique().to_strings()))
 }
 
-/// Parses a boolean like Go's `strconv.ParseBool`.
-pub(crate) fn parse_bool(text: &str) -> Option<bool> {
-    match text {
-        "1" | "t" | "T" | "TRUE" | "true" | "True" => Some(true),
-        "0" | "f" | "F" | "FALSE" | "false" | "False" => Some(false),
-        _ => None,
-    }
-}
-
-/// Parses a number like Go's `strconv.ParseUint` with base 0: decimal, or hexadecimal, octal or binary with a
-/// prefix. Single underscores are allowed between digits.
-fn parse_uint(text: &str) -> Result<u64, &'static str> {
-    if text.starts_with('_') || text.ends_with('_') || text.contains("__") {
-        return Err("parse error");
-    }
-    let lower = text.to_ascii_lowercase().replace('_', "");
-    let (digits, radix) = match lower.as_bytes() {
-        [b'0', b'x', ..] => (&lower[2..], 16),
-        [b'0', b'b', ..] => (&lower[2..], 2),
-        [b'0', b'o', ..] => (&lower[2..], 8),
-        [b'0', _, ..] => (&lower[1..], 8),
-        _ => (lower.as_str(), 10),
-    };
-    if digits.is_empty() || !digits.chars().all(|c| c.is_digit(radix)) {
-        return Err("parse error");
-    }
-    u64::from_str_radix(digits, radix).map_err(|_| "value out of range")
-}
-
-/// Parses a number like Go's `strconv.ParseInt` with base 0.
-pub(crate) fn parse_int(text: &str) -> Result<i64, &'static str> {
-    let (negative, digits) = match text.strip_prefix('-') {
-        Some(digits) => (true, digits),
-        None => (false, text.strip_prefix('+').unwrap_or(text)),
-    };
-    let number = i128::from(parse_uint(digits)?);
-    i64::try_from(if negative { -number } else { number }).map_err(|_| "value out of range")
+/// Converts an error of `strconv` to the shorter one of Go's flag package.
+fn flag_error(reason: String) -> BadValue {
+    BadValue::Syntax(if reason.ends_with(OUT_OF_RANGE) { OUT_OF_RANGE } else { "parse error" }.to_owned())
 }

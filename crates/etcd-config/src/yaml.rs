@@ -13,8 +13,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use granit_parser::{Event, Parser, ScalarStyle, ScanError, StrInput, Tag};
 
-use crate::value::parse_int;
-
 /// The maximum depth of nested lists and mappings.
 const MAX_DEPTH: usize = 64;
 
@@ -83,7 +81,7 @@ pub(crate) fn integer(text: &str) -> Option<i128> {
     let digits = text.replace('_', "");
     let whole =
         || digits.parse::<f64>().ok().filter(|number| number.fract() == 0.0).map(|number| number as i128);
-    let exact = parse_int(&digits).ok().map(i128::from).or_else(|| digits.parse().ok());
+    let exact = etcd_go_syntax::parse_int(&digits, 0).ok().map(i128::from).or_else(|| digits.parse().ok());
     exact.or_else(whole).filter(|_| !text.starts_with('_'))
 }
 

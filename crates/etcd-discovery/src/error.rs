@@ -1,6 +1,6 @@
 //! Errors of discovery.
 
-use etcd_membership::Quoted;
+use etcd_go_syntax::Quoted;
 
 /// The error of finding a cluster, with etcd's texts where it has some.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

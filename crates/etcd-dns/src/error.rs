@@ -1,6 +1,7 @@
 //! Errors of DNS discovery.
 
-use etcd_membership::{Quoted, UrlError};
+use etcd_go_syntax::Quoted;
+use etcd_membership::UrlError;
 use etcd_net::LookupError;
 
 /// The error of finding a cluster. The texts are etcd's.

@@ -85,27 +85,6 @@ fn value(text: &str) -> Option<(Option<String>, &str)> {
 }
 
 /// Reads a duration as Go writes it, such as `1m30s` or `1.5s`; a number alone means milliseconds.
-fn duration(mut text: &str) -> Option<Duration> {
-    if let Ok(millis) = text.parse() {
-        return Some(Duration::from_millis(millis));
-    }
-    let mut sum = 0.0;
-    while !text.is_empty() {
-        let end = text.find(|next: char| !next.is_ascii_digit() && next != '.')?;
-        let (number, rest) = text.split_at(end);
-        let end = rest.find(|next: char| next.is_ascii_digit()).unwrap_or(rest.len());
-        let (unit, rest) = rest.split_at(end);
-        let seconds = match unit {
-            "h" => 3600.0,
-            "m" => 60.0,
-            "s" => 1.0,
-            "ms" => 1e-3,
-            "us" | "µs" => 1e-6,
-            "ns" => 1e-9,
-            _ => return None,
-        };
-        sum += number.parse::<f64>().ok()? * seconds;
-        text = rest;
-    }
-    Duration::try_from_secs_f64(sum).ok()
+fn duration(text: &str) -> Option<Duration> {
+    text.parse().map(Duration::from_millis).or_else(|_| etcd_go_syntax::parse_duration(text)).ok()
 }

@@ -21,7 +21,6 @@
 mod cluster;
 mod id;
 mod member;
-mod quote;
 #[cfg(test)]
 mod tests;
 mod url;
@@ -32,6 +31,5 @@ pub use cluster::{
 };
 pub use id::{ClusterId, MemberId, ParseIdError};
 pub use member::Member;
-pub use quote::{Quoted, QuotedList};
 pub use url::{Scheme, Url, UrlError, Urls, UrlsMap};
 pub use version::{ClusterVersion, ParseVersionError, Version, can_join};

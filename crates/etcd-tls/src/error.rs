@@ -4,6 +4,8 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use etcd_go_syntax::QuotedList;
+
 /// A certificate, key or option cannot be used. If etcd has the same error, the text is etcd's.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -79,8 +81,8 @@ pub enum LoadError {
     /// Allowed common names and allowed host names were both given.
     #[error(
         "AllowedCNs and AllowedHostnames are mutually exclusive (cns={}, hostnames={})",
-        List(cns),
-        List(hostnames)
+        QuotedList(cns),
+        QuotedList(hostnames)
     )]
     ExclusiveNames {
         /// The common names.
@@ -104,7 +106,7 @@ pub enum LoadError {
         name: String,
     },
     /// No cipher suite is left for the configured TLS versions.
-    #[error("none of the cipher suites {} can be used with these TLS versions", List(names))]
+    #[error("none of the cipher suites {} can be used with these TLS versions", QuotedList(names))]
     NoCipherSuite {
         /// As given.
         names: Vec<String>,
@@ -176,16 +178,6 @@ impl fmt::Display for Reason<'_> {
         let words = text.split(" (os error").next().unwrap_or(&text);
         let mut letters = words.chars();
         letters.next().map_or(Ok(()), |first| write!(f, "{}{}", first.to_lowercase(), letters.as_str()))
-    }
-}
-
-/// Formats a list as Go's `%q` does.
-struct List<'a>(&'a [String]);
-
-impl fmt::Display for List<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let quoted: Vec<String> = self.0.iter().map(|word| format!("{word:?}")).collect();
-        write!(f, "[{}]", quoted.join(" "))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use etcd_discovery::DiscoveryError;
 use etcd_dns::DnsError;
-use etcd_membership::Quoted;
+use etcd_go_syntax::Quoted;
 
 /// Returns the text of etcd's guide, if it has one.
 pub(super) fn guide_line(name: &str, token: &str, cause: &DiscoveryError) -> Option<String> {

@@ -4,7 +4,7 @@
 
 mod urls;
 
-use etcd_membership::Quoted;
+use etcd_go_syntax::Quoted;
 
 use crate::config::Config;
 use crate::{duration, gates};

@@ -2,7 +2,8 @@
 
 use std::net::IpAddr;
 
-use etcd_membership::{Quoted, Url, Urls};
+use etcd_go_syntax::Quoted;
+use etcd_membership::{Url, Urls};
 
 use crate::config::Config;
 

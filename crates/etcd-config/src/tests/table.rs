@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::run;
 use crate::flags::{self, FlagSpec, Kind};
 use crate::parse::{Gathered, finish, gather};
-use crate::{Invocation, Notice, argv, duration, help, layers, support, value};
+use crate::{Invocation, Notice, argv, help, layers, support, value};
 
 /// Returns a valid value, and if possible not the default.
 fn sample(flag: &FlagSpec) -> String {
@@ -143,48 +143,6 @@ fn help_is_complete() {
         platform: "linux/x86_64",
     };
     assert!(help::version(versions).starts_with("etcd Version: 3.7.0\n"));
-}
-
-#[test]
-fn durations_have_gos_syntax() {
-    let check = |text: &str, nanos: Option<u64>| {
-        assert_eq!(
-            duration::parse(text).map(|duration| duration.as_nanos()),
-            nanos.map(u128::from),
-            "{text}"
-        );
-    };
-    check("0", Some(0));
-    check("100ms", Some(100_000_000));
-    check("1h2m3s", Some(3_723_000_000_000));
-    check("1.5s", Some(1_500_000_000));
-    check(".5s", Some(500_000_000));
-    check("1.s", Some(1_000_000_000));
-    check("+2us", Some(2000));
-    check("3µs4ns", Some(3004));
-    check("0.333333333333333333333h", Some(1_199_999_999_999));
-    check("9223372036854775807ns", Some(9_223_372_036_854_775_807));
-    for bad in [
-        "",
-        "5",
-        "s",
-        ".",
-        ".s",
-        "1..2s",
-        "1 s",
-        "1S",
-        "1d",
-        "9223372036854775808ns",
-        "99999999999h",
-        "1sx",
-        "-",
-        "+",
-    ] {
-        check(bad, None);
-    }
-    for text in ["0s", "1ns", "1.5µs", "100ms", "1.001s", "1m0s", "2h0m0s", "1h2m3.5s"] {
-        assert_eq!(duration::show(duration::parse(text).unwrap()), text);
-    }
 }
 
 #[test]

@@ -173,7 +173,7 @@ pub enum UrlError {
     #[error("no valid URLs given")]
     None,
     /// The text is not a URL.
-    #[error("parse {}: {reason}", crate::Quoted(url))]
+    #[error("parse {}: {reason}", etcd_go_syntax::Quoted(url))]
     Syntax {
         /// The text.
         url: String,

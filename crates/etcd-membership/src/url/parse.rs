@@ -1,7 +1,8 @@
 //! Parses and checks a URL like Go's `net/url`, as far as etcd's answers depend on it.
 
+use etcd_go_syntax::Quoted;
+
 use super::{Scheme, UrlError};
-use crate::Quoted;
 
 /// Returns the text to store: trimmed, with the scheme in lower case, and without an empty fragment.
 pub(super) fn url(input: &str) -> Result<String, UrlError> {

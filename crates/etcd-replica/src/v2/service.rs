@@ -110,7 +110,7 @@ impl V2 for ServerV2 {
             start_time: rfc3339(self.started),
             leader: LeaderInfo {
                 leader: if leader == 0 { String::new() } else { MemberId::new(leader).to_string() },
-                uptime: go_duration(since.elapsed().unwrap_or_default()),
+                uptime: etcd_go_syntax::duration(since.elapsed().unwrap_or_default()),
                 start_time: rfc3339(since),
             },
             received: received.count,
@@ -151,28 +151,4 @@ fn follower(sending: SendStats, active: bool, matched: u64) -> Follower {
 
 fn rfc3339(time: SystemTime) -> String {
     OffsetDateTime::from(time).format(&Rfc3339).unwrap_or_default()
-}
-
-/// Formats a duration like Go: `1h2m3.5s`.
-fn go_duration(duration: Duration) -> String {
-    let seconds = duration.as_secs();
-    let (hours, minutes) = (seconds / 3600, seconds / 60 % 60);
-    let rest = (duration - Duration::from_secs(seconds - seconds % 60)).as_secs_f64();
-    match (hours, minutes) {
-        (0, 0) => format!("{rest}s"),
-        (0, minutes) => format!("{minutes}m{rest}s"),
-        (hours, minutes) => format!("{hours}h{minutes}m{rest}s"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn durations_are_written_as_go_writes_them() {
-        for (millis, expected) in [(1500, "1.5s"), (61_000, "1m1s"), (7_384_250, "2h3m4.25s")] {
-            assert_eq!(go_duration(Duration::from_millis(millis)), expected);
-        }
-    }
 }

@@ -5,6 +5,7 @@ use super::packages::Package;
 
 /// Layer, crate, and the crates of this workspace that it may import.
 const LAYERS: &[(u8, &str, &[&str])] = &[
+    (0, GO_SYNTAX, &[]),
     (0, "etcd-proto", &[]),
     (0, "etcd-membership", &[]),
     (0, "etcd-tls", &[]),
@@ -124,6 +125,9 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
 /// Every crate of a higher layer may import this one: without a feature, it is empty.
 const FAILPOINTS: &str = "etcd-failpoints";
 
+/// Every crate may import this one, also in layer 0: it has no dependencies.
+const GO_SYNTAX: &str = "etcd-go-syntax";
+
 /// The crate may import all crates of lower layers.
 const ANY_BELOW: &[&str] = &["*"];
 
@@ -158,7 +162,7 @@ pub(super) fn check(packages: &[Package]) -> Vec<Problem> {
             let name = dependency.name.as_str();
             let below = layer_of(name).is_none_or(|theirs| layer.is_none_or(|ours| theirs < ours));
             let listed = allowed == ANY_BELOW || allowed.contains(&name) || name == FAILPOINTS;
-            if !(below && listed) {
+            if !(below && listed || name == GO_SYNTAX) {
                 let text =
                     format!("{} must not import {name}; it may import {}", package.name, list(allowed));
                 problems.push(Problem::new(manifest.clone(), 1, text));
@@ -242,6 +246,7 @@ mod tests {
         assert_eq!(check(&[package("etcd-mvcc", &["etcd-proto", "etcd-storage"], true)]), []);
         assert_eq!(check(&[package("etcd-server", &["etcd-api", "etcd-wal"], true)]), []);
         assert_eq!(check(&[package("etcd-wal", &["etcd-storage"], false)]), []);
+        assert_eq!(check(&[package("etcd-membership", &[GO_SYNTAX], true)]), []);
     }
 
     #[test]

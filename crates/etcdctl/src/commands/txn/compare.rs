@@ -71,12 +71,12 @@ struct Scanned {
 impl Scanned {
     fn of(text: &[u8]) -> Self {
         let Some((key, rest)) = go::unquote(text.trim_ascii_start()) else { return Self::default() };
-        let mut scanned = Self { key: Some(key), ..Self::default() };
+        let mut scanned = Self { key: Some(key.into()), ..Self::default() };
         let Some(rest) = rest.strip_prefix(b")") else { return scanned };
         let rest = rest.trim_ascii_start();
         let end = rest.iter().position(u8::is_ascii_whitespace).unwrap_or(rest.len());
         scanned.operator = String::from_utf8_lossy(&rest[..end]).into_owned();
-        scanned.value = go::unquote(rest[end..].trim_ascii_start()).map(|(value, _)| value);
+        scanned.value = go::unquote(rest[end..].trim_ascii_start()).map(|(value, _)| value.into());
         scanned
     }
 }

@@ -17,14 +17,14 @@ pub(crate) fn words(line: &[u8]) -> Result<Vec<Bytes>, Unclosed> {
             b'"' => go::unquote(rest).ok_or(Unclosed)?,
             b'\'' => {
                 let end = rest[1..].iter().position(|byte| *byte == b'\'').ok_or(Unclosed)?;
-                (Bytes::copy_from_slice(&rest[1..=end]), &rest[end + 2..])
+                (rest[1..=end].to_vec(), &rest[end + 2..])
             }
             _ => {
                 let end = rest.iter().position(u8::is_ascii_whitespace).unwrap_or(rest.len());
-                (Bytes::copy_from_slice(&rest[..end]), &rest[end..])
+                (rest[..end].to_vec(), &rest[end..])
             }
         };
-        words.push(word);
+        words.push(word.into());
         rest = after.trim_ascii_start();
     }
     Ok(words)

@@ -1,6 +1,27 @@
 //! Quoted texts.
 
-use bytes::Bytes;
+use std::fmt;
+
+/// A text that is displayed like `%q`.
+#[derive(Debug, Clone, Copy)]
+pub struct Quoted<'a>(pub &'a str);
+
+impl fmt::Display for Quoted<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&quote(self.0.as_bytes()))
+    }
+}
+
+/// A list of texts that is displayed like `%q`: `["a" "b"]`.
+#[derive(Debug, Clone, Copy)]
+pub struct QuotedList<'a>(pub &'a [String]);
+
+impl fmt::Display for QuotedList<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let quoted: Vec<String> = self.0.iter().map(|text| quote(text.as_bytes())).collect();
+        write!(f, "[{}]", quoted.join(" "))
+    }
+}
 
 /// Quotes bytes with the escapes of `%q`.
 pub fn quote(bytes: &[u8]) -> String {
@@ -38,14 +59,14 @@ fn is_printable(letter: char) -> bool {
 
 /// Parses the quoted text with Go's escapes at the beginning of `text`. Also returns the rest of `text`.
 /// Returns `None` if there is no valid quoted text.
-pub fn unquote(text: &[u8]) -> Option<(Bytes, &[u8])> {
+pub fn unquote(text: &[u8]) -> Option<(Vec<u8>, &[u8])> {
     let mut rest = text.strip_prefix(b"\"")?;
     let mut plain = Vec::new();
     loop {
         let (&byte, after) = rest.split_first()?;
         rest = after;
         match byte {
-            b'"' => return Some((plain.into(), rest)),
+            b'"' => return Some((plain, rest)),
             b'\n' => return None,
             b'\\' => rest = unescape(rest, &mut plain)?,
             byte => plain.push(byte),

@@ -27,7 +27,9 @@ pub fn parse_uint(text: &str, base: u32) -> Result<u64, String> {
 }
 
 const BAD_SYNTAX: &str = "invalid syntax";
-const OUT_OF_RANGE: &str = "value out of range";
+
+/// The end of the error text for a number that is too large.
+pub const OUT_OF_RANGE: &str = "value out of range";
 
 fn magnitude(text: &str, base: u32) -> Result<u64, &'static str> {
     let (digits, base) = if base == 0 { detect_base(text)? } else { (text.to_owned(), base) };

@@ -1,7 +1,5 @@
 use std::time::Duration;
 
-use bytes::Bytes;
-
 use super::*;
 
 #[test]
@@ -59,9 +57,59 @@ fn durations_are_printed() {
         (1_000_000_000, "1s"),
         (62_500_000_000, "1m2.5s"),
         (3_600_000_000_000, "1h0m0s"),
+        (1_500_000_000, "1.5s"),
+        (61_000_000_000, "1m1s"),
+        (7_384_250_000_000, "2h3m4.25s"),
     ] {
         assert_eq!(duration(Duration::from_nanos(nanos)), expected);
     }
+}
+
+#[test]
+fn durations_are_exact_and_limited() {
+    let check = |text: &str, nanos: Option<u64>| {
+        assert_eq!(
+            parse_duration(text).ok().map(|duration| duration.as_nanos()),
+            nanos.map(u128::from),
+            "{text}"
+        );
+    };
+    check("0", Some(0));
+    check("100ms", Some(100_000_000));
+    check("1h2m3s", Some(3_723_000_000_000));
+    check("1.5s", Some(1_500_000_000));
+    check(".5s", Some(500_000_000));
+    check("1.s", Some(1_000_000_000));
+    check("+2us", Some(2000));
+    check("3µs4ns", Some(3004));
+    check("0.333333333333333333333h", Some(1_199_999_999_999));
+    check("9223372036854775807ns", Some(9_223_372_036_854_775_807));
+    for bad in [
+        "",
+        "5",
+        "s",
+        ".",
+        ".s",
+        "1..2s",
+        "1 s",
+        "1S",
+        "1d",
+        "9223372036854775808ns",
+        "99999999999h",
+        "1sx",
+        "-",
+        "+",
+    ] {
+        check(bad, None);
+    }
+    for text in ["0s", "1ns", "1.5µs", "100ms", "1.001s", "1m0s", "2h0m0s", "1h2m3.5s"] {
+        assert_eq!(duration(parse_duration(text).unwrap()), text);
+    }
+}
+
+#[test]
+fn lists_are_quoted() {
+    assert_eq!(QuotedList(&["a".into(), "b\n".into()]).to_string(), r#"["a" "b\n"]"#);
 }
 
 #[test]
@@ -90,10 +138,10 @@ fn quoted_texts_are_unquoted_again() {
         ("ä\u{200b}\u{e0001}".as_bytes(), r#""ä\u200b\U000e0001""#),
     ] {
         assert_eq!(quote(plain), quoted);
-        assert_eq!(unquote(quoted.as_bytes()), Some((Bytes::copy_from_slice(plain), &b""[..])), "{quoted}");
+        assert_eq!(unquote(quoted.as_bytes()), Some((plain.to_vec(), &b""[..])), "{quoted}");
     }
-    assert_eq!(unquote(br#""a" rest"#), Some((Bytes::from_static(b"a"), &b" rest"[..])));
-    assert_eq!(unquote(br#""\101""#), Some((Bytes::from_static(b"A"), &b""[..])));
+    assert_eq!(unquote(br#""a" rest"#), Some((b"a".to_vec(), &b" rest"[..])));
+    assert_eq!(unquote(br#""\101""#), Some((b"A".to_vec(), &b""[..])));
     for bad in [r#""open"#, "plain", r#""\q""#, r#""\x4""#, "\"a\nb\""] {
         assert_eq!(unquote(bad.as_bytes()), None, "{bad}");
     }
