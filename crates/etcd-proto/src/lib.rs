@@ -8,7 +8,7 @@
 //!
 //! Messages with passwords or tokens do not show them in `Debug`.
 //!
-//! This crate has no behaviour. Other crates define the meaning of the messages
+//! Apart from the ends of ranges ([`keys`]), this crate has no behaviour. Other crates define the meaning of the messages
 //! (`etcd-mvcc` for keys, `etcd-consensus` for Raft, `etcd-api` for errors).
 //!
 //! ```
@@ -21,6 +21,7 @@
 //! ```
 
 mod encoded_range;
+pub mod keys;
 pub mod schema;
 mod secrets;
 

@@ -28,7 +28,6 @@ pub mod client;
 mod commands;
 mod context;
 mod failure;
-mod keys;
 mod metrics;
 pub mod output;
 mod questions;

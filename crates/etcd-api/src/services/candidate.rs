@@ -23,6 +23,7 @@ use etcd_proto::etcdserverpb::{
     Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RangeRequest, RangeResponse, RequestOp,
     ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
 };
+use etcd_proto::keys::prefix_end;
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::mvccpb::event::EventType;
 use etcd_watch::{Events, Filters, Response as Watched, Stream, Watch};
@@ -253,18 +254,12 @@ fn key(prefix: &[u8], lease: i64) -> Bytes {
 pub(crate) fn by_creation(prefix: &Bytes, order: SortOrder) -> RangeRequest {
     RangeRequest {
         key: prefix.clone(),
-        range_end: end_of(prefix),
+        range_end: prefix_end(prefix),
         limit: 1,
         sort_order: order as i32,
         sort_target: SortTarget::Create as i32,
         ..RangeRequest::default()
     }
-}
-
-/// Returns the end of the range with a prefix. The prefix ends with a slash, and the next character is a zero.
-pub(crate) fn end_of(prefix: &[u8]) -> Bytes {
-    debug_assert_eq!(prefix.last(), Some(&b'/'), "it is a name's prefix");
-    [&prefix[..prefix.len().saturating_sub(1)], b"0"].concat().into()
 }
 
 /// Returns a compare that is satisfied if the key was created at `revision`. 0 means that the key must not exist.
@@ -369,6 +364,6 @@ mod tests {
         check("", 1, "/1");
         check("a/", i64::MAX, "a//7fffffffffffffff");
         check("n", -0x10, "n/-10");
-        assert_eq!(end_of(b"my/"), "my0");
+        assert_eq!(prefix_end(b"my/"), "my0");
     }
 }

@@ -11,6 +11,7 @@ use etcd_proto::etcdserverpb::{
     RangeRequest, RangeResponse, RangeStreamResponse, RequestOp, TxnRequest, TxnResponse, WatchCreateRequest,
     WatchResponse,
 };
+use etcd_proto::keys::{OPEN_END, prefix_end};
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::v3electionpb::{
     CampaignRequest, CampaignResponse, LeaderKey, LeaderRequest, LeaderResponse, ProclaimRequest,
@@ -18,9 +19,6 @@ use etcd_proto::v3electionpb::{
 };
 use etcd_proto::v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse};
 use tonic::Status;
-
-/// The end of a range that has no end.
-const OPEN_END: &[u8] = b"\0";
 
 /// The prefix. If it is empty, nothing changes.
 #[derive(Debug, Clone, Default)]
@@ -69,23 +67,11 @@ impl Namespace {
             return;
         }
         self.add(key);
-        if end == OPEN_END {
-            *end = self.end();
+        if *end == OPEN_END {
+            *end = prefix_end(&self.0);
         } else if !end.is_empty() {
             self.add(end);
         }
-    }
-
-    /// Returns the first key after all keys with the prefix.
-    fn end(&self) -> Bytes {
-        let mut end = self.0.to_vec();
-        while let Some(last) = end.pop() {
-            if last < u8::MAX {
-                end.push(last + 1);
-                return end.into();
-            }
-        }
-        Bytes::from_static(OPEN_END)
     }
 
     /// Removes the prefix from a key. Returns false if the key is outside of the namespace.
@@ -332,8 +318,8 @@ mod tests {
                 "{prefix} {key}"
             );
         }
-        assert_eq!(Namespace(Bytes::from_static(b"a\xff")).end(), "b");
-        assert_eq!(Namespace(Bytes::from_static(b"\xff")).end(), "\0");
+        assert_eq!(prefix_end(b"a\xff"), "b");
+        assert_eq!(prefix_end(b"\xff"), "\0");
         let empty = RangeRequest::default().enter(&Namespace::new("a/")).unwrap_err();
         assert_eq!(empty.message(), "etcdserver: key is not provided");
     }

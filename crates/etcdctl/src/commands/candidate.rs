@@ -4,6 +4,7 @@
 //! others wait until all older keys are deleted. etcd's own client does the same, so both can compete for the
 //! same lock.
 
+use etcd_proto::keys::prefix_end;
 use bytes::Bytes;
 use etcd_proto::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
@@ -16,7 +17,6 @@ use etcd_proto::mvccpb::event::EventType;
 use tokio::task::JoinHandle;
 
 use crate::client::{CallError, Client, KeepAlive, WatchUpdate, Watches, calls};
-use crate::keys::prefix_end;
 
 /// A lease that is renewed until this is dropped.
 pub(super) struct Session {

@@ -4,13 +4,13 @@ mod datascale;
 mod load;
 mod perf;
 
+use etcd_proto::keys::prefix_end;
 use clap::{Args, Subcommand};
 use etcd_cli::{Code, Failure, Suggested, screen};
 use etcd_proto::etcdserverpb::{CompactionRequest, DefragmentRequest, DeleteRangeRequest, RangeRequest};
 
 use crate::client::{CallError, Client, calls};
 use crate::context::Context;
-use crate::keys::prefix_end;
 
 /// Measure the performance of a cluster
 ///

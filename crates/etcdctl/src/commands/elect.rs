@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 
+use etcd_proto::keys::prefix_end;
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure};
@@ -16,7 +17,6 @@ use super::lock::DEFAULT_TTL;
 use super::signals::Signals;
 use crate::client::{CallError, Client, Watches, calls};
 use crate::context::Context;
-use crate::keys::prefix_end;
 use crate::output::Reply;
 
 /// Take part in an election, or observe it

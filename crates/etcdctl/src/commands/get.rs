@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 
+use etcd_proto::keys::{prefix_range, range_from};
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure, Suggested};
@@ -12,7 +13,6 @@ use super::bytes;
 use crate::cli::integer;
 use crate::client::{CallError, Client, calls};
 use crate::context::Context;
-use crate::keys::{prefix_range, range_from};
 use crate::output::{Format, Reply};
 
 /// Read a key or a range of keys

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use etcd_proto::keys::prefix_range;
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure, screen};
@@ -18,7 +19,6 @@ use crate::cli::integer;
 use crate::client::{CallError, Client, Endpoint, Settings, WatchUpdate, Watches, calls};
 use crate::context::{Context, Files, tls, user_with};
 use crate::failure::with_code;
-use crate::keys::prefix_range;
 
 /// The number of keys that are read at once.
 const BATCH: i64 = 1000;

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 
+use etcd_proto::keys::{OPEN_END, prefix_end};
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use etcd_cli::Failure;
@@ -15,7 +16,6 @@ use etcd_proto::etcdserverpb::{
 use super::{bytes, none, one};
 use crate::client::calls;
 use crate::context::Context;
-use crate::keys::{OPEN_END, prefix_end};
 use crate::output::Reply;
 
 /// Manage roles and their permissions

@@ -5,6 +5,7 @@ mod typed;
 
 use std::ffi::OsString;
 
+use etcd_proto::keys::prefix_range;
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure, screen};
@@ -14,7 +15,6 @@ use super::bytes;
 use crate::cli::integer;
 use crate::client::{WatchUpdate, Watches};
 use crate::context::Context;
-use crate::keys::prefix_range;
 use crate::output::Reply;
 
 /// Print changes of keys when they happen

@@ -7,12 +7,12 @@ use etcd_proto::etcdserverpb::{
     AlarmResponse, AlarmType, AuthRoleGetResponse, DeleteRangeResponse, LeaseTimeToLiveResponse, PutResponse,
     RangeResponse, TxnResponse, WatchResponse,
 };
+use etcd_proto::keys::prefix_end;
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::mvccpb::event::EventType;
 
 use super::page::Page;
 use super::{Health, Reply, table};
-use crate::keys::prefix_end;
 
 pub(super) fn print(reply: &Reply, hex: bool) -> Vec<u8> {
     let mut page = Page::default();

@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use etcd_proto::etcdserverpb::RangeResponse;
+use etcd_proto::keys::prefix_end;
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::v3electionpb::{LeaderRequest, LeaderResponse};
 use etcd_watch::{Filters, Stream, Watch};
@@ -15,7 +16,7 @@ use super::leader;
 use crate::Error;
 use crate::body::RequestBody;
 use crate::grpc::{Body, Call, Received, ResponseSender, receive, refuse};
-use crate::services::candidate::{WatchMessage, end_of, is_deletion, next, prefix, watch};
+use crate::services::candidate::{WatchMessage, is_deletion, next, prefix, watch};
 
 /// Handles the call. The first message is the current leader, if there is one.
 pub(crate) async fn observe(call: &Call, headers: &HeaderMap, body: &mut RequestBody) -> Response<Body> {
@@ -100,7 +101,7 @@ async fn first_put(
     start_revision: i64,
 ) -> Result<Option<(i64, KeyValue)>, Error> {
     let filters = Filters { no_put: false, no_delete: true };
-    let range = Watch { key: prefix.clone(), range_end: end_of(prefix), ..Watch::default() };
+    let range = Watch { key: prefix.clone(), range_end: prefix_end(prefix), ..Watch::default() };
     watch(stream, Watch { start_revision, filters, ..range })?;
     match next(stream, &mut VecDeque::new()).await? {
         WatchMessage::Compacted(_) => Ok(None),

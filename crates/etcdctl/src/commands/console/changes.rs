@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use etcd_proto::keys::prefix_range;
 use bytes::Bytes;
 use etcd_proto::etcdserverpb::{WatchCreateRequest, WatchResponse};
 use etcd_proto::mvccpb::Event;
@@ -13,7 +14,6 @@ use tokio::time::{Instant, timeout_at};
 
 use super::bytes64::Bytes64;
 use crate::client::{Client, WatchUpdate, Watches};
-use crate::keys::prefix_range;
 
 /// Changes within this time are sent in one batch.
 const PAUSE: Duration = Duration::from_millis(150);

@@ -7,6 +7,7 @@
 
 use std::time::{Duration, Instant};
 
+use etcd_proto::keys::{OPEN_END, prefix_end, prefix_range};
 use bytes::Bytes;
 use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -14,7 +15,6 @@ use serde::Serialize;
 
 use super::bytes64::Bytes64;
 use crate::client::{CallError, Client, calls};
-use crate::keys::{OPEN_END, prefix_end, prefix_range};
 
 const SEPARATOR: u8 = b'/';
 

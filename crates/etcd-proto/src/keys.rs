@@ -1,12 +1,12 @@
-//! Ranges of keys.
+//! Ranges of keys, as requests name them with `key` and `range_end`.
 
 use bytes::Bytes;
 
 /// The range end of an open range.
-pub(crate) const OPEN_END: Bytes = Bytes::from_static(b"\0");
+pub const OPEN_END: Bytes = Bytes::from_static(b"\0");
 
-/// Returns the first key after all keys that begin with `prefix`.
-pub(crate) fn prefix_end(prefix: &[u8]) -> Bytes {
+/// Returns the first key after all keys that begin with `prefix`, or [`OPEN_END`] if there is none.
+pub fn prefix_end(prefix: &[u8]) -> Bytes {
     match prefix.iter().rposition(|byte| *byte < 0xff) {
         Some(last) => {
             let mut end = prefix[..=last].to_vec();
@@ -18,7 +18,7 @@ pub(crate) fn prefix_end(prefix: &[u8]) -> Bytes {
 }
 
 /// Returns key and range end for all keys that begin with `prefix`. An empty prefix means all keys.
-pub(crate) fn prefix_range(prefix: Bytes) -> (Bytes, Bytes) {
+pub fn prefix_range(prefix: Bytes) -> (Bytes, Bytes) {
     if prefix.is_empty() {
         return (OPEN_END, OPEN_END);
     }
@@ -27,7 +27,7 @@ pub(crate) fn prefix_range(prefix: Bytes) -> (Bytes, Bytes) {
 }
 
 /// Returns key and range end for `key` and all keys after it.
-pub(crate) fn range_from(key: Bytes) -> (Bytes, Bytes) {
+pub fn range_from(key: Bytes) -> (Bytes, Bytes) {
     (if key.is_empty() { OPEN_END } else { key }, OPEN_END)
 }
 
