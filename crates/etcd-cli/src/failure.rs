@@ -58,6 +58,18 @@ impl Failure {
     }
 }
 
+/// The reasons why endpoints could not be reached become notes.
+#[cfg(feature = "clientv3")]
+impl From<etcd_clientv3::CallError> for Failure {
+    fn from(error: etcd_clientv3::CallError) -> Self {
+        let mut failure = Self::new(Code::Error, &error);
+        if let etcd_clientv3::CallError::Deadline(reasons) = error {
+            failure.notes = reasons.iter().map(|reason| format!("cannot connect to {reason}")).collect();
+        }
+        failure
+    }
+}
+
 /// Returns the text of an error with its causes. Omits a cause that the text already contains.
 pub fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();

@@ -1,6 +1,5 @@
 //! The gRPC proxy: answers the calls of clients, and shares what it can between them.
 
-mod address;
 mod cache;
 mod call;
 mod cluster;
@@ -23,7 +22,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_cli::{Failure, chain};
-use etcd_http::{FairLimit, Options, Routes, Workers, serve};
+use etcd_clientv3::{Balancing, Settings};
+use etcd_http::{Options, Routes, Workers, serve};
+use etcd_net::Endpoint;
 use etcd_tls::{Acceptor, Tls, reload_changed_files};
 use futures_util::future::join_all;
 use prometheus_client::registry::Registry;
@@ -34,9 +35,8 @@ use tracing::{info, warn};
 use crate::command::notify_ready;
 use crate::limits::max_connections;
 use crate::port::listen;
-use address::Address;
 use call::own_headers;
-use cluster::{Cluster, ClusterOptions};
+use cluster::Cluster;
 pub(crate) use flags::Flags;
 use metrics::Metrics;
 use pages::Pages;
@@ -46,9 +46,6 @@ use service::{ClientPort, Proxy};
 type Body = tonic::body::Body;
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
-
-/// The memory for large responses that the proxy has to read completely.
-const MAX_RESPONSES: usize = 512 << 20;
 
 /// The maximum number of open TLS handshakes.
 const MAX_HANDSHAKES: usize = 1024;
@@ -76,8 +73,8 @@ pub(crate) async fn run(
 
     let mut registry = Registry::default();
     let metrics = Metrics::register(&mut registry);
-    let cluster = Arc::new(Cluster::new(&flags.endpoints().await?, cluster_options(flags, &member_tls)));
-    let proxy = Proxy::new(Arc::clone(&cluster), metrics, flags.call_options());
+    let cluster = Cluster::new(client_settings(flags, flags.endpoints().await?, &member_tls));
+    let proxy = Proxy::new(Arc::new(cluster), metrics, flags.call_options());
     if profiles.is_some() {
         info!(path = "/debug/pprof", "gRPC proxy enabled pprof");
     }
@@ -100,14 +97,14 @@ pub(crate) async fn run(
     let drain = CancellationToken::new();
     let mut ports = Vec::new();
     if !flags.metrics_addr.is_empty() {
-        let address = Address::parse(&flags.metrics_addr, false);
-        let tls = if address.scheme() == "https" {
+        let endpoint = Endpoint::parse(&flags.metrics_addr);
+        let tls = if endpoint.tls() == Some(true) {
             let missing = || flags::error("--metrics-addr with https needs --cert-file and --key-file");
             Some(client_tls.as_ref().ok_or_else(missing)?)
         } else {
             None
         };
-        let listener = listen(address.place()).await?;
+        let listener = listen(endpoint.address()).await?;
         info!(address = flags.metrics_addr, "gRPC proxy listening for metrics");
         let (pages, options, drain) = (pages.clone(), options(tls), drain.clone());
         ports.push(tokio::spawn(async move {
@@ -124,7 +121,6 @@ pub(crate) async fn run(
 
     tokio::select! {
         () = proxy.register(shutdown) => {}
-        () = cluster.reconnect() => {}
         () = proxy.sync_endpoints(flags.endpoints_auto_sync_interval) => {}
         () = own_keys(&proxy) => {}
         _ = join_all(client_tls.into_iter().chain([member_tls]).map(reload_changed_files)) => {}
@@ -142,15 +138,20 @@ pub(crate) async fn run(
     Ok(())
 }
 
-fn cluster_options(flags: &Flags, tls: &Arc<Tls>) -> ClusterOptions {
-    ClusterOptions {
-        tls: Arc::clone(tls),
-        is_tls_default: flags.has_member_tls(),
-        keep_alive_interval: Some(flags.dial_keepalive_time).filter(|time| !time.is_zero()),
-        keep_alive_timeout: flags.dial_keepalive_timeout,
-        keep_alive_while_idle: flags.permit_without_stream,
-        max_response: flags.max_recv_bytes,
-        memory: FairLimit::new(MAX_RESPONSES, Duration::from_secs(1)),
+fn client_settings(flags: &Flags, endpoints: Vec<String>, tls: &Arc<Tls>) -> Settings {
+    Settings {
+        tls: flags.has_member_tls().then(|| Arc::clone(tls)),
+        balancing: Balancing::RoundRobin,
+        // The clients of the proxy have their own time limits and retries.
+        wait_for_ready: false,
+        dial_timeout: Duration::from_secs(5),
+        keepalive_time: Some(flags.dial_keepalive_time).filter(|time| !time.is_zero()),
+        keepalive_timeout: flags.dial_keepalive_timeout,
+        keepalive_while_idle: flags.permit_without_stream,
+        max_response_bytes: flags.max_recv_bytes,
+        // Many clients may not read their responses.
+        stream_window_bytes: 256 << 10,
+        ..Settings::new(endpoints)
     }
 }
 

@@ -96,6 +96,17 @@ impl Tls {
         Ok(Arc::new(Self { options, loaded: ArcSwap::from_pointee(loaded), refused: Mutex::new(None) }))
     }
 
+    /// Returns the configuration of a client that has no certificate and trusts those of the system. All callers
+    /// share it, so that these are read only once.
+    ///
+    /// # Errors
+    /// As [`Tls::load`].
+    pub fn system() -> Result<Arc<Self>, LoadError> {
+        static SYSTEM: OnceLock<Arc<Tls>> = OnceLock::new();
+        let loaded = Self::load(Options::default())?;
+        Ok(Arc::clone(SYSTEM.get_or_init(|| loaded)))
+    }
+
     /// Returns the configuration for incoming connections, or `None` if there is no certificate.
     pub fn server_config(&self) -> Option<Arc<ServerConfig>> {
         self.loaded.load().server.clone()

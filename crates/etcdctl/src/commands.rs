@@ -26,7 +26,6 @@ pub(crate) mod txn;
 pub(crate) mod user;
 pub(crate) mod watch;
 
-mod candidate;
 mod etcdutl;
 mod signals;
 mod waiting;

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_cli::{Code, Failure, screen};
+use etcd_clientv3::{Call, CallError, Client, Settings, Tls, User};
 use etcd_proto::prost::Message;
 use etcd_tls::{LoadError, Options, Pair};
 
 use crate::cli::Global;
-use crate::client::{Call, CallError, Client, Endpoint, Settings, Tls, User};
 use crate::failure::with_code;
 use crate::output::{Format, Printer, Reply};
 use crate::questions;
@@ -31,7 +31,7 @@ impl Context {
     pub(crate) async fn client_after_login_attempt(&self) -> Result<Client, Failure> {
         let client = self.client_without_login().await?;
         match client.login().await {
-            Err(error @ CallError::Refused(_))
+            Err(error @ CallError::Status(_))
                 if error.says("authentication failed, invalid user ID or password") =>
             {
                 Err(with_code(Code::BadConnection)(error))
@@ -80,13 +80,15 @@ impl Context {
     /// Returns settings that only have the limits of the options. For the client of another cluster.
     pub(crate) fn limits(&self) -> Settings {
         let Global { dial_timeout, command_timeout, keepalive_time, keepalive_timeout, .. } = self.global;
-        let default = Settings::new::<&str>(&[]);
+        let default = Settings::new([""; 0]);
         let or =
             |bytes: i64, default| usize::try_from(bytes).ok().filter(|bytes| *bytes > 0).unwrap_or(default);
         Settings {
             dial_timeout,
-            command_timeout: command_timeout.unwrap_or(default.command_timeout),
-            keepalive_time,
+            login_timeout: dial_timeout,
+            request_timeout: command_timeout.unwrap_or(default.request_timeout),
+            require_leader: true,
+            keepalive_time: Some(keepalive_time),
             keepalive_timeout,
             max_request_bytes: or(self.global.max_request_bytes, default.max_request_bytes),
             max_response_bytes: or(self.global.max_recv_bytes, default.max_response_bytes),
@@ -114,10 +116,9 @@ impl Context {
     }
 
     /// Returns the endpoints from DNS if there is a domain, and from `--endpoints` otherwise.
-    async fn endpoints(&self) -> Result<Vec<Endpoint>, Failure> {
+    async fn endpoints(&self) -> Result<Vec<String>, Failure> {
         let found = self.discovered().await?;
-        let texts = if found.is_empty() { &self.global.endpoints } else { &found };
-        Ok(texts.iter().map(|text| Endpoint::parse(text)).collect())
+        Ok(if found.is_empty() { self.global.endpoints.clone() } else { found })
     }
 
     async fn discovered(&self) -> Result<Vec<String>, Failure> {
@@ -147,7 +148,7 @@ impl Context {
         user_with(user, password, "Password: ")
     }
 
-    fn tls(&self) -> Result<Tls, Failure> {
+    fn tls(&self) -> Result<Option<Arc<Tls>>, Failure> {
         let Global { cert, key, cacert, .. } = &self.global;
         for (name, value) in [("cert", cert), ("key", key), ("cacert", cacert)] {
             if value.as_deref() == Some("") {
@@ -170,13 +171,13 @@ pub(crate) struct Files<'a> {
     pub(crate) cacert: Option<&'a str>,
 }
 
-/// Reads the certificates. If any TLS option is set, endpoints without a scheme use TLS.
+/// Reads the certificates. Returns `None` if no TLS option is set.
 pub(crate) fn tls(
     files: &Files<'_>,
     server_name: Option<String>,
     is_insecure: bool,
     skip_verify: bool,
-) -> Result<Tls, Failure> {
+) -> Result<Option<Arc<Tls>>, Failure> {
     let refused = |error: LoadError| Failure::arguments(error);
     let Files { cert, key, cacert } = files;
     let client = match (cert, key) {
@@ -195,8 +196,7 @@ pub(crate) fn tls(
         server_name,
         ..Options::default()
     };
-    let files: Arc<etcd_tls::Tls> = etcd_tls::Tls::load(options).map_err(refused)?;
-    Ok(Tls { files: Some(files), is_default: has_files || !is_insecure || skip_verify })
+    (has_files || !is_insecure || skip_verify).then(|| Tls::load(options).map_err(refused)).transpose()
 }
 
 /// Splits `name:password`, or asks for the password.

@@ -1,30 +1,21 @@
 //! etcd's command-line client: the commands, options, output and exit codes of etcdctl 3.7, for etcd 3.4 and
 //! later.
 //!
-//! The binary calls [`run`]. Two modules can also be used separately:
-//!
-//! - [`client`] makes calls to a cluster. Some of its endpoints may be unavailable.
-//! - [`output`] prints responses in the five formats of etcdctl.
+//! The binary calls [`run`]. [`output`] prints responses in the five formats of etcdctl, and can also be used
+//! separately. The client is the crate [`etcd_clientv3`].
 //!
 //! # Invariants
 //! - The standard output is that of Go's etcdctl, except for ids and times, because scripts parse it.
 //! - A request whose result is not known is only sent again if executing it twice is harmless.
 //!
 //! ```no_run
-//! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
-//! use etcd_proto::etcdserverpb::RangeRequest;
-//! use etcdctl::client::{Client, Settings, calls};
-//!
-//! let client = Client::new(Settings::new(&["10.0.1.10:2379", "10.0.1.11:2379"]));
-//! let request = RangeRequest { key: "greeting".into(), ..RangeRequest::default() };
-//! let answer = client.call(&calls::RANGE, request).await?;
-//! assert_eq!(answer.count, 1);
-//! # Ok(())
+//! # async fn example() {
+//! let code = etcdctl::run(["etcdctl", "get", "greeting"].map(Into::into), std::env::vars_os()).await;
+//! assert_eq!(code, 0);
 //! # }
 //! ```
 
 mod cli;
-pub mod client;
 mod commands;
 mod context;
 mod failure;

@@ -39,7 +39,7 @@ impl Order {
 }
 
 impl Proxy {
-    /// Answers a range, if possible from the cache.
+    /// Handles a range, if possible from the cache.
     pub(super) async fn range(&self, mut call: Call) -> Result<Response<Body>, Status> {
         let message = call.requests.expect().await?;
         let mut request: RangeRequest = decode(message.clone())?;
@@ -128,7 +128,7 @@ impl Proxy {
             return self.cluster.unary(&call.path, &call.headers, message).await;
         }
         let newest = self.order.newest.load(Ordering::Relaxed);
-        for _ in 0..ATTEMPTS * self.cluster.len() {
+        for _ in 0..ATTEMPTS * self.cluster.client.endpoints().len() {
             let response = self.cluster.unary(&call.path, &call.headers, message).await?;
             let revision = revision(&response);
             if revision >= newest {

@@ -73,7 +73,7 @@ impl Drop for Entry {
 }
 
 impl Proxy {
-    /// Answers a stream of renewals, in their order.
+    /// Handles a stream of renewals, in their order.
     pub(super) fn keep_alive(&self, call: Call) -> Response<Body> {
         let (proxy, stopping) = (self.clone(), self.stopping.clone());
         let Call { path, headers, requests } = call;

@@ -102,8 +102,8 @@ impl Leasing {
             .then(Request::RequestPut(put))
             .otherwise(range(&data))
             .otherwise(range(&leasing_key));
-        let answered = self.0.cluster.call(PATH, &call.headers, transaction.request()).await;
-        let TxnResponse { header, succeeded, responses } = answered.ok()?;
+        let outcome = self.0.cluster.call(PATH, &call.headers, transaction.request()).await;
+        let TxnResponse { header, succeeded, responses } = outcome.ok()?;
         let mut ranges = ranges(header, responses);
         let mut response = ranges.next()?;
         self.0.namespace.remove_from(&mut response.kvs);

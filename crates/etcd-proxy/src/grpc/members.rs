@@ -6,18 +6,19 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use etcd_clientv3::{CallError, Session, calls};
 use etcd_proto::etcdserverpb::{
-    LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse, LeaseRevokeRequest,
-    LeaseRevokeResponse, Member, MemberListRequest, MemberListResponse, PutRequest, PutResponse,
-    RangeRequest, RangeResponse,
+    LeaseRevokeRequest, Member, MemberListRequest, MemberListResponse, PutRequest, RangeRequest,
+    RangeResponse,
 };
+use etcd_proto::keys::prefix_range;
 use http::HeaderMap;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 use tonic::Status;
 use tracing::{debug, info, warn};
 
-use super::call::own_headers;
+use super::cluster::CALL_TIMEOUT;
 use super::namespace::Enter as _;
 use super::service::Proxy;
 
@@ -90,14 +91,11 @@ impl Proxy {
     }
 
     async fn registered(&self, headers: &HeaderMap) -> Result<MemberListResponse, Status> {
-        let prefix = format!("{}/", self.registration.prefix);
-        // The character after the slash is the end of the range.
-        let end = format!("{}0", self.registration.prefix);
-        let mut request =
-            RangeRequest { key: prefix.into(), range_end: end.into(), ..RangeRequest::default() };
+        let (key, range_end) = prefix_range(format!("{}/", self.registration.prefix).into());
+        let mut request = RangeRequest { key, range_end, ..RangeRequest::default() };
         request.enter(&self.namespace)?;
-        let response: RangeResponse =
-            self.cluster.call_in_time("/etcdserverpb.KV/Range", headers, &request).await?;
+        let read = async { Ok(self.cluster.call(calls::RANGE.path, headers, &request).await?) };
+        let response: RangeResponse = self.cluster.client.within(CALL_TIMEOUT, read).await?;
         let records = response.kvs.iter().filter_map(|kv| serde_json::from_slice::<Record>(&kv.value).ok());
         // Two proxies with the same address are one endpoint.
         let members: BTreeMap<_, _> =
@@ -116,31 +114,26 @@ impl Proxy {
             () = async {
                 loop {
                     if let Err(error) = self.keep_registered(&mut lease).await {
-                        warn!(error = error.message(), "failed to create a session");
+                        warn!(%error, "failed to create a session");
                     }
                     sleep(PAUSE).await;
                 }
             } => {}
         }
-        if lease != 0 {
-            let request = LeaseRevokeRequest { id: lease };
-            let path = "/etcdserverpb.Lease/LeaseRevoke";
-            let revoked =
-                self.cluster.call_in_time::<LeaseRevokeResponse>(path, &own_headers(), &request).await;
-            if let Err(error) = revoked {
-                warn!(error = error.message(), "cannot remove the registration; it ends with its lease");
-            }
+        if lease != 0
+            && let Err(error) =
+                self.cluster.client.call(&calls::LEASE_REVOKE, LeaseRevokeRequest { id: lease }).await
+        {
+            warn!(%error, "cannot remove the registration; it ends with its lease");
         }
     }
 
     /// Registers this proxy, and returns when the lease is lost.
-    async fn keep_registered(&self, lease: &mut i64) -> Result<(), Status> {
+    async fn keep_registered(&self, lease: &mut i64) -> Result<(), CallError> {
         let Registration { address, prefix, ttl } = &self.registration;
-        let headers = own_headers();
-        let request = LeaseGrantRequest { ttl: *ttl, id: 0 };
-        let granted: LeaseGrantResponse =
-            self.cluster.call_in_time("/etcdserverpb.Lease/LeaseGrant", &headers, &request).await?;
-        *lease = granted.id;
+        let client = &self.cluster.client;
+        let mut session = client.within(CALL_TIMEOUT, Session::open(client, *ttl)).await?;
+        *lease = session.lease();
         let mut put = PutRequest {
             key: format!("{prefix}/{address}").into(),
             value: serde_json::to_vec(&Record::new(address)).unwrap_or_default().into(),
@@ -148,24 +141,9 @@ impl Proxy {
             ..PutRequest::default()
         };
         put.enter(&self.namespace)?;
-        let _: PutResponse = self.cluster.call_in_time("/etcdserverpb.KV/Put", &headers, &put).await?;
+        client.call(&calls::PUT, put).await?;
         info!(addr = address, lease_ttl = ttl, "registered session with lease");
-        let interval = Duration::from_secs(granted.ttl.unsigned_abs()) / 3;
-        let mut failures = 0;
-        // After three failed attempts, the lease has expired.
-        while failures < 3 {
-            sleep(interval).await;
-            let request = LeaseKeepAliveRequest { id: *lease };
-            let path = "/etcdserverpb.Lease/LeaseKeepAlive";
-            match self.cluster.call_in_time::<LeaseKeepAliveResponse>(path, &headers, &request).await {
-                Ok(renewed) if renewed.ttl > 0 => failures = 0,
-                Ok(_) => break,
-                Err(error) => {
-                    debug!(error = error.message(), "cannot renew the lease of the registration");
-                    failures += 1;
-                }
-            }
-        }
+        session.lost().await;
         warn!("session expired; possible network partition or server restart");
         Ok(())
     }
@@ -178,18 +156,17 @@ impl Proxy {
         loop {
             sleep(interval).await;
             let request = MemberListRequest { linearizable: true };
-            let path = "/etcdserverpb.Cluster/MemberList";
-            match self.cluster.call_in_time::<MemberListResponse>(path, &own_headers(), &request).await {
+            match self.cluster.client.call(&calls::MEMBERS, request).await {
                 Ok(response) => {
                     // A member that has not started yet has no name, and a learner answers few calls.
                     let members = response.members.into_iter();
                     let voters = members.filter(|member| !member.name.is_empty() && !member.is_learner);
                     let urls: Vec<_> = voters.flat_map(|member| member.client_ur_ls).collect();
                     if !urls.is_empty() {
-                        self.cluster.set_endpoints(&urls);
+                        self.cluster.client.set_endpoints(&urls);
                     }
                 }
-                Err(error) => warn!(error = error.message(), "Auto sync endpoints failed."),
+                Err(error) => warn!(%error, "Auto sync endpoints failed."),
             }
         }
     }

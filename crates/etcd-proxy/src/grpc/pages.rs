@@ -28,7 +28,7 @@ const TEXT: &str = "text/plain; charset=utf-8";
 const RANGE_TIMEOUT: Duration = Duration::from_secs(1);
 const WATCH_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Answers requests for pages. Clones are cheap.
+/// Handles requests for pages. Clones are cheap.
 #[derive(Clone)]
 pub(super) struct Pages {
     proxy: Proxy,
@@ -54,10 +54,10 @@ impl Pages {
         match path {
             "/health" => health(self.check_cluster().await),
             "/proxy/health" => health(self.check_proxy().await),
-            "/metrics" => match self.proxy.cluster.metrics().await {
-                Ok(page) => metrics(page, encoding).await,
+            "/metrics" => match self.proxy.cluster.client.page("/metrics").await {
+                Ok(page) => metrics(page.into(), encoding).await,
                 Err(error) => {
-                    warn!(error, "cannot read the metrics of a member");
+                    warn!(%error, "cannot read the metrics of a member");
                     text(StatusCode::INTERNAL_SERVER_ERROR, "Internal server error\n")
                 }
             },
@@ -91,7 +91,7 @@ impl Pages {
         let headers = own_headers();
         let watched = self.proxy.feeds.subscribe(&target, 0, &headers);
         match timeout(WATCH_TIMEOUT, watched).await {
-            // A refusal is an answer, too.
+            // An error is a response, too.
             Ok(Ok(_) | Err(SubscribeError::Member(_))) => Ok(()),
             Ok(Err(SubscribeError::Call(status))) if is_no_user(status.message()) => Ok(()),
             Ok(Err(SubscribeError::Call(_))) | Err(_) => Err("WATCH TIMEOUT".to_owned()),
@@ -116,7 +116,7 @@ fn health(checked: Result<(), String>) -> Response<Body> {
 async fn metrics(page: Bytes, encoding: Encoding) -> Response<Body> {
     match spawn_blocking(move || run_cpu_bound(|| encoding.encode(page))).await {
         Ok(page) => {
-            let mut response = respond(StatusCode::OK, CONTENT_TYPE, page);
+            let mut response = page_response(StatusCode::OK, CONTENT_TYPE, page);
             response.headers_mut().extend(encoding.headers());
             response
         }
@@ -125,10 +125,10 @@ async fn metrics(page: Bytes, encoding: Encoding) -> Response<Body> {
 }
 
 fn text(status: StatusCode, text: impl Into<Bytes>) -> Response<Body> {
-    respond(status, TEXT, text)
+    page_response(status, TEXT, text)
 }
 
-fn respond(status: StatusCode, content_type: &'static str, page: impl Into<Bytes>) -> Response<Body> {
+fn page_response(status: StatusCode, content_type: &'static str, page: impl Into<Bytes>) -> Response<Body> {
     let mut response = Response::new(Body::new(Full::new(page.into())));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(content_type));

@@ -62,7 +62,7 @@ pub(super) struct CallOptions {
     pub(super) leasing_prefix: String,
 }
 
-/// Answers the calls of clients. Clones are cheap.
+/// Handles the calls of clients. Clones are cheap.
 #[derive(Clone)]
 pub(super) struct Proxy(Arc<Parts>);
 
@@ -138,7 +138,7 @@ impl Proxy {
         }
     }
 
-    /// Answers the other calls with keys.
+    /// Handles the other calls with keys.
     async fn handle_in_namespace(&self, call: Call) -> Result<Response<Body>, Status> {
         match call.path.path() {
             "/etcdserverpb.KV/RangeStream" => self.convert::<RangeRequest, RangeStreamResponse>(call).await,
@@ -177,13 +177,14 @@ impl Proxy {
         call: &Call,
         message: &[u8],
     ) -> Result<Response<Body>, Status> {
-        let response = self.cluster.send(&call.path, &call.headers, one(message)).await?;
-        let limit = self.cluster.options().max_response;
+        let response =
+            self.cluster.client.send_raw(call.path.clone(), call.headers.clone(), one(message)).await?;
+        let limit = self.cluster.max_response;
         Ok(response.map(|body| Body::new(Limited::new(body, limit))))
     }
 }
 
-/// Answers all requests on the client port.
+/// Handles all requests on the client port.
 #[derive(Clone)]
 pub(super) struct ClientPort {
     pub(super) proxy: Proxy,
@@ -209,8 +210,8 @@ impl Service for ClientPort {
             let counted = OpenCall::new(request.uri().path(), &proxy.metrics, proxy.logs_calls);
             let call = Call::new(request, proxy.max_request, memory);
             // Boxed because the calls with keys have large futures.
-            let answered = Box::pin(proxy.handle(call)).await;
-            counted.with_response(answered.unwrap_or_else(Status::into_http))
+            let outcome = Box::pin(proxy.handle(call)).await;
+            counted.with_response(outcome.unwrap_or_else(Status::into_http))
         })
     }
 }

@@ -39,7 +39,7 @@ const NO_ID: i64 = -1;
 type Output = mpsc::Sender<Result<Bytes, Status>>;
 
 impl Proxy {
-    /// Answers a watch stream.
+    /// Handles a watch stream.
     pub(super) fn watch(&self, call: Call) -> Response<Body> {
         let (output, waiting) = mpsc::channel(MAX_WAITING);
         let session = Session {

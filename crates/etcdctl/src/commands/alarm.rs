@@ -2,11 +2,11 @@
 
 use clap::{Args, Subcommand};
 use etcd_cli::Failure;
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
 use etcd_proto::etcdserverpb::{AlarmRequest, AlarmResponse};
 
 use super::none;
-use crate::client::{CallError, Client, calls};
 use crate::context::Context;
 use crate::output::Reply;
 
@@ -38,7 +38,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         Command::Disarm { words } => {
             none(&words, "alarm disarm command accepts no arguments")?;
             let client = context.client().await?;
-            client.within(context.limits().command_timeout, disarm(&client)).await?
+            client.within(context.limits().request_timeout, disarm(&client)).await?
         }
         Command::List { words } => {
             none(&words, "alarm list command accepts no arguments")?;

@@ -2,12 +2,12 @@
 
 use clap::{Args, Subcommand};
 use etcd_cli::{Failure, screen};
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::{
     AuthDisableRequest, AuthEnableRequest, AuthRoleAddRequest, AuthStatusRequest, AuthUserGrantRoleRequest,
 };
 
 use super::none;
-use crate::client::{CallError, Client, calls};
 use crate::context::Context;
 use crate::output::Reply;
 
@@ -45,7 +45,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         Command::Enable { words } => {
             refuse(&words, "enable")?;
             let client = context.client().await?;
-            client.within(context.limits().command_timeout, enable(&client)).await?;
+            client.within(context.limits().request_timeout, enable(&client)).await?;
             screen::print_line("Authentication Enabled")
         }
         Command::Disable { words } => {

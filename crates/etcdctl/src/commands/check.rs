@@ -4,12 +4,12 @@ mod datascale;
 mod load;
 mod perf;
 
-use etcd_proto::keys::prefix_end;
 use clap::{Args, Subcommand};
 use etcd_cli::{Code, Failure, Suggested, screen};
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::{CompactionRequest, DefragmentRequest, DeleteRangeRequest, RangeRequest};
+use etcd_proto::keys::prefix_end;
 
-use crate::client::{CallError, Client, calls};
 use crate::context::Context;
 
 /// Measure the performance of a cluster
@@ -103,7 +103,7 @@ async fn compact(client: &Client, revision: i64) -> Result<(), Failure> {
 }
 
 async fn defragment(client: &Client) -> Result<(), Failure> {
-    for endpoint in client.endpoints().map(ToString::to_string) {
+    for endpoint in client.endpoints() {
         screen::print_line(format_args!("Defragmenting {endpoint:?}"))?;
         client.only(&endpoint).call_without_limit(&calls::DEFRAGMENT, DefragmentRequest {}).await?;
         screen::print_line(format_args!("Defragmented {endpoint:?}"))?;

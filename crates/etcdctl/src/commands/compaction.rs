@@ -2,11 +2,11 @@
 
 use clap::Args;
 use etcd_cli::{Code, Failure, go, screen};
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::CompactionRequest;
 
 use super::one;
 use super::waiting::with_seconds;
-use crate::client::calls;
 use crate::context::Context;
 
 /// Delete the history before a revision

@@ -4,12 +4,12 @@ use std::time::Instant;
 
 use clap::Args;
 use etcd_cli::{Code, Failure, go, screen};
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::DefragmentRequest;
 
 use super::endpoint::endpoints;
 use super::etcdutl;
 use super::waiting::with_seconds;
-use crate::client::calls;
 use crate::context::Context;
 use crate::failure::with_code;
 

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use clap::Args;
 use etcd_cli::{Failure, go, screen};
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::DeleteRangeRequest;
 
 use super::get::range;
-use crate::client::calls;
 use crate::context::Context;
 use crate::output::Reply;
 

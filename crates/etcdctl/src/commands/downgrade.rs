@@ -2,10 +2,10 @@
 
 use clap::{Args, Subcommand};
 use etcd_cli::Failure;
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::DowngradeRequest;
 use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
 
-use crate::client::calls;
 use crate::context::Context;
 use crate::output::Reply;
 

@@ -2,20 +2,19 @@
 
 use std::ffi::OsString;
 
-use etcd_proto::keys::prefix_end;
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure};
+use etcd_clientv3::{CallError, Candidate, Client, Session, calls};
 use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
 use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse, WatchCreateRequest};
+use etcd_proto::keys::prefix_end;
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::mvccpb::event::EventType;
 
 use super::bytes;
-use super::candidate::{Candidate, Session, news, prefix_of};
 use super::lock::DEFAULT_TTL;
 use super::signals::Signals;
-use crate::client::{CallError, Client, Watches, calls};
 use crate::context::Context;
 use crate::output::Reply;
 
@@ -70,7 +69,7 @@ async fn campaign(context: &Context, name: &[u8], value: Bytes) -> Result<(), Fa
 async fn observe(context: &Context, name: &[u8]) -> Result<(), Failure> {
     let client = context.client().await?;
     let mut signals = Signals::catch()?;
-    let prefix = prefix_of(name);
+    let prefix = Candidate::prefix_of(name);
     let follow = async {
         loop {
             follow_leader(context, &client, &prefix).await?;
@@ -90,10 +89,10 @@ async fn follow_leader(context: &Context, client: &Client, prefix: &Bytes) -> Re
     let seen = leader.header.map_or(0, |header| header.revision);
     context.show(&Reply::Range { response: leader, values_only: false })?;
 
-    let mut watches = Watches::new(client.clone());
-    watches.add(WatchCreateRequest { key, start_revision: seen + 1, ..WatchCreateRequest::default() }).await;
+    let create = WatchCreateRequest { key, start_revision: seen + 1, ..WatchCreateRequest::default() };
+    let mut watch = client.watch(create).await.map_err(lost)?;
     loop {
-        let response = news(watches.next().await.1).map_err(lost)?;
+        let response = watch.next().await.map_err(lost)?;
         for event in response.events {
             if event.r#type == EventType::Delete as i32 {
                 return Ok(());
@@ -119,27 +118,27 @@ async fn leader(client: &Client, prefix: &Bytes) -> Result<RangeResponse, CallEr
         ..RangeRequest::default()
     };
     let response = client.call_without_limit(&calls::RANGE, request).await?;
-    let answered = |header, kv: KeyValue| RangeResponse { header, kvs: vec![kv], ..RangeResponse::default() };
+    let response_with =
+        |header, kv: KeyValue| RangeResponse { header, kvs: vec![kv], ..RangeResponse::default() };
     if let Some(kv) = response.kvs.first() {
-        return Ok(answered(response.header, kv.clone()));
+        return Ok(response_with(response.header, kv.clone()));
     }
-    let mut watches = Watches::new(client.clone());
     let create = WatchCreateRequest {
         key: prefix.clone(),
         range_end: prefix_end(prefix),
         start_revision: response.header.map_or(0, |header| header.revision) + 1,
         ..WatchCreateRequest::default()
     };
-    watches.add(create).await;
+    let mut watch = client.watch(create).await?;
     loop {
-        let response = news(watches.next().await.1)?;
+        let response = watch.next().await?;
         let put = response.events.into_iter().find(|event| event.r#type == EventType::Put as i32);
         if let Some(kv) = put.and_then(|event| event.kv) {
             let header = response.header.map(|header| etcd_proto::etcdserverpb::ResponseHeader {
                 revision: kv.mod_revision,
                 ..header
             });
-            return Ok(answered(header, kv));
+            return Ok(response_with(header, kv));
         }
     }
 }

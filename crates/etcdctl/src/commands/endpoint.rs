@@ -4,13 +4,13 @@ use std::time::Instant;
 
 use clap::{Args, Subcommand};
 use etcd_cli::{Code, Failure, go, screen};
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::{
     AlarmRequest, AlarmType, HashKvRequest, MemberListRequest, RangeRequest, StatusRequest,
 };
 use futures_util::future::join_all;
 
 use crate::cli::integer;
-use crate::client::{CallError, Client, calls};
 use crate::context::Context;
 use crate::failure::with_code;
 use crate::output::{Health, Reply};

@@ -2,16 +2,16 @@
 
 use std::ffi::OsString;
 
-use etcd_proto::keys::{prefix_range, range_from};
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure, Suggested};
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
-use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse, RangeStreamResponse};
+use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse};
+use etcd_proto::keys::{prefix_range, range_from};
 
 use super::bytes;
 use crate::cli::integer;
-use crate::client::{CallError, Client, calls};
 use crate::context::Context;
 use crate::output::{Format, Reply};
 
@@ -77,7 +77,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
     let request = arguments.request()?;
     let client = context.client().await?;
     let response = if arguments.stream {
-        client.within(context.limits().command_timeout, in_parts(&client, request)).await?
+        client.within(context.limits().request_timeout, in_parts(&client, request)).await?
     } else {
         client.call(&calls::RANGE, request).await?
     };
@@ -188,10 +188,9 @@ pub(super) fn is_serializable(consistency: &str) -> Result<bool, Failure> {
 
 /// Receives the range in parts and combines them. Only the last part has a header and a count.
 async fn in_parts(client: &Client, request: RangeRequest) -> Result<RangeResponse, CallError> {
-    let mut parts = client.stream("/etcdserverpb.KV/RangeStream", tokio_stream::once(request)).await?;
+    let mut parts = client.stream(&calls::RANGE_STREAM, request).await?;
     let mut whole = RangeResponse::default();
-    while let Some(part) = parts.message().await? {
-        let part: RangeStreamResponse = part;
+    while let Some(part) = parts.next().await? {
         let Some(part) = part.range_response else { continue };
         let mut kvs = std::mem::take(&mut whole.kvs);
         kvs.extend(part.kvs);

@@ -2,12 +2,12 @@
 
 use clap::{Args, Subcommand};
 use etcd_cli::{Code, Failure, go, screen};
+use etcd_clientv3::{KeepAlive, calls};
 use etcd_proto::etcdserverpb::{
     LeaseGrantRequest, LeaseLeasesRequest, LeaseRevokeRequest, LeaseTimeToLiveRequest,
 };
 
 use super::{lease_id, none, one};
-use crate::client::{KeepAlive, calls};
 use crate::context::Context;
 use crate::failure::with_code;
 use crate::output::Reply;

@@ -7,10 +7,10 @@ use std::process::{ExitStatus, Stdio};
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure, go};
+use etcd_clientv3::{CallError, Candidate, Session};
 use tokio::process::Command;
 
 use super::bytes;
-use super::candidate::{Candidate, Session};
 use super::signals::Signals;
 use crate::cli::integer;
 use crate::context::Context;
@@ -53,7 +53,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
     };
     let held = lock.read().await?;
     if held.kvs.is_empty() {
-        return Err(Failure::new(Code::Error, "mutex: session is expired"));
+        return Err(CallError::SessionExpired.into());
     }
     if !command.is_empty() {
         let revision = if has_waited { held.header.map_or(0, |h| h.revision) } else { lock.revision };

@@ -2,21 +2,21 @@
 
 use std::time::Duration;
 
-use etcd_proto::keys::prefix_range;
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure, screen};
+use etcd_clientv3::{CallError, Client, Settings, calls};
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::{
     DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest, WatchCreateRequest,
 };
+use etcd_proto::keys::prefix_range;
 use etcd_proto::mvccpb::Event;
 use etcd_proto::mvccpb::event::EventType;
 use tokio::time::{Instant, interval_at};
 
 use super::one;
 use crate::cli::integer;
-use crate::client::{CallError, Client, Endpoint, Settings, WatchUpdate, Watches, calls};
 use crate::context::{Context, Files, tls, user_with};
 use crate::failure::with_code;
 
@@ -97,7 +97,7 @@ impl Arguments {
             cacert: self.dest_cacert.as_deref(),
         };
         Ok(Client::new(Settings {
-            endpoints: vec![Endpoint::parse(destination)],
+            endpoints: vec![destination.to_owned()],
             tls: tls(&files, None, self.dest_insecure_transport, false)?,
             user: user_with(&self.dest_user, &self.dest_password, "Destination Password: ")?,
             ..context.limits()
@@ -170,20 +170,13 @@ impl Mirror {
     /// Copies all changes after the revision `seen`. Only returns if the watch ends.
     async fn follow(&mut self, seen: i64) -> Result<(), Failure> {
         let (key, range_end) = prefix_range(self.names.from.clone());
-        let mut watches = Watches::new(self.from.clone());
-        let start_revision = seen + 1;
-        watches
-            .add(WatchCreateRequest { key, range_end, start_revision, ..WatchCreateRequest::default() })
-            .await;
+        let create = WatchCreateRequest { key, range_end, start_revision: seen + 1, ..Default::default() };
+        let mut watch = self.from.watch(create).await?;
         let mut report = interval_at(Instant::now() + PAUSE, PAUSE);
         loop {
             tokio::select! {
                 _ = report.tick() => screen::print_line(self.copied)?,
-                (_, update) = watches.next() => match update {
-                    WatchUpdate::Response(response) => self.copy(&response.events).await?,
-                    WatchUpdate::Canceled(_, reason) => return Err(Failure::new(Code::Error, reason)),
-                    WatchUpdate::Closed => return Err(Failure::new(Code::Error, "the server has ended the watch")),
-                }
+                response = watch.next() => self.copy(&response?.events).await?,
             }
         }
     }

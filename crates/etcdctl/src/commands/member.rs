@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use etcd_cli::{Code, Failure, Suggested, go, screen};
+use etcd_clientv3::calls;
 use etcd_membership::Urls;
 use etcd_proto::etcdserverpb::{
     MemberAddRequest, MemberAddResponse, MemberListRequest, MemberListResponse, MemberPromoteRequest,
@@ -10,7 +11,6 @@ use etcd_proto::etcdserverpb::{
 
 use super::get::is_serializable;
 use super::one;
-use crate::client::calls;
 use crate::context::Context;
 use crate::output::Reply;
 

@@ -2,10 +2,10 @@
 
 use clap::Args;
 use etcd_cli::{Failure, go};
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::{MoveLeaderRequest, StatusRequest};
 
 use super::one;
-use crate::client::{CallError, Client, calls};
 use crate::context::Context;
 use crate::output::Reply;
 
@@ -23,7 +23,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
     let target = one(&arguments.words, "move-leader command needs 1 argument")?;
     let to = go::parse_uint(target, 16).map_err(Failure::arguments)?;
     let client = context.client().await?;
-    let endpoints: Vec<String> = client.endpoints().map(ToString::to_string).collect();
+    let endpoints: Vec<String> = client.endpoints();
     let Some((leader, from)) = find_leader(&client, &endpoints).await? else {
         return Err(Failure::arguments(format!("no leader endpoint given at [{}]", endpoints.join(" "))));
     };

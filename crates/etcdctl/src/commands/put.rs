@@ -6,10 +6,10 @@ use std::io::Read as _;
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Failure, go};
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::PutRequest;
 
 use super::bytes;
-use crate::client::calls;
 use crate::context::Context;
 use crate::output::Reply;
 

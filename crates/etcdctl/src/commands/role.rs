@@ -2,19 +2,19 @@
 
 use std::ffi::OsString;
 
-use etcd_proto::keys::{OPEN_END, prefix_end};
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use etcd_cli::Failure;
+use etcd_clientv3::calls;
 use etcd_proto::authpb::Permission;
 use etcd_proto::authpb::permission::Type;
 use etcd_proto::etcdserverpb::{
     AuthRoleAddRequest, AuthRoleDeleteRequest, AuthRoleGetRequest, AuthRoleGrantPermissionRequest,
     AuthRoleListRequest, AuthRoleRevokePermissionRequest,
 };
+use etcd_proto::keys::{OPEN_END, prefix_end};
 
 use super::{bytes, none, one};
-use crate::client::calls;
 use crate::context::Context;
 use crate::output::Reply;
 

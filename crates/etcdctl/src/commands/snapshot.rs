@@ -4,12 +4,12 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use etcd_cli::{Code, Failure, Progress, go, screen};
-use etcd_proto::etcdserverpb::{SnapshotRequest, SnapshotResponse};
+use etcd_clientv3::{CallError, Client, calls};
+use etcd_proto::etcdserverpb::SnapshotRequest;
 use tokio::fs::{self, File, OpenOptions};
 use tokio::io::AsyncWriteExt as _;
 
 use super::{etcdutl, one};
-use crate::client::Client;
 use crate::context::Context;
 use crate::failure::with_code;
 
@@ -56,7 +56,7 @@ async fn save(context: &Context, words: &[String]) -> Result<(), Failure> {
     let path = one(words, "snapshot save expects one argument <filename>")?;
     let failed = |reason: String| Failure::new(Code::Interrupted, reason);
     let client = context.client_without_login().await?;
-    let endpoints: Vec<String> = client.endpoints().map(ToString::to_string).collect();
+    let endpoints: Vec<String> = client.endpoints();
     if endpoints.len() != 1 {
         let list = endpoints.join(" ");
         let text = format!("snapshot must be requested to one selected node, not multiple [{list}]");
@@ -94,12 +94,11 @@ async fn download(client: &Client, path: &Path) -> Result<String, String> {
     let options = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).clone();
     let mut file: File =
         options.open(path).await.map_err(|error| format!("could not open {} ({error})", path.display()))?;
-    let request = tokio_stream::once(SnapshotRequest {});
-    let mut parts = client.stream("/etcdserverpb.Maintenance/Snapshot", request).await.map_err(text)?;
+    let text = |error: CallError| error.to_string();
+    let mut parts = client.stream(&calls::SNAPSHOT, SnapshotRequest {}).await.map_err(text)?;
     let mut progress = Progress::new();
     let (mut size, mut version) = (0, String::new());
-    while let Some(part) = parts.message().await.map_err(|status| text(status.into()))? {
-        let part: SnapshotResponse = part;
+    while let Some(part) = parts.next().await.map_err(text)? {
         file.write_all(&part.blob).await.map_err(|error| format!("could not write snapshot: {error}"))?;
         size += part.blob.len() as u64;
         if version.is_empty() {
@@ -112,8 +111,4 @@ async fn download(client: &Client, path: &Path) -> Result<String, String> {
     }
     file.sync_all().await.map_err(|error| format!("could not fsync snapshot: {error}"))?;
     Ok(version)
-}
-
-fn text(error: crate::client::CallError) -> String {
-    error.to_string()
 }

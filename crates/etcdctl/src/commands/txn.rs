@@ -9,13 +9,13 @@ use std::os::unix::ffi::OsStringExt as _;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use etcd_cli::{Code, Failure, screen, with_go_syntax};
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::{RequestOp, TxnRequest};
 
 pub(super) use words::words;
 
 use super::{del, get, put};
-use crate::client::calls;
 use crate::context::Context;
 use crate::output::Reply;
 

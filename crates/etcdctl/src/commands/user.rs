@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use etcd_cli::{Failure, screen};
+use etcd_clientv3::calls;
 use etcd_proto::authpb::UserAddOptions;
 use etcd_proto::etcdserverpb::{
     AuthRoleGetRequest, AuthUserAddRequest, AuthUserChangePasswordRequest, AuthUserDeleteRequest,
@@ -9,7 +10,6 @@ use etcd_proto::etcdserverpb::{
 };
 
 use super::{none, one};
-use crate::client::calls;
 use crate::context::Context;
 use crate::output::Reply;
 use crate::questions;

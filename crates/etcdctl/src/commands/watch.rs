@@ -5,15 +5,15 @@ mod typed;
 
 use std::ffi::OsString;
 
-use etcd_proto::keys::prefix_range;
 use bytes::Bytes;
 use clap::Args;
 use etcd_cli::{Code, Failure, screen};
+use etcd_clientv3::{WatchUpdate, Watches};
 use etcd_proto::etcdserverpb::{WatchCreateRequest, WatchResponse};
+use etcd_proto::keys::prefix_range;
 
 use super::bytes;
 use crate::cli::integer;
-use crate::client::{WatchUpdate, Watches};
 use crate::context::Context;
 use crate::output::Reply;
 

@@ -6,10 +6,10 @@
 mod message;
 mod value;
 
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::{Member, ResponseHeader};
 
 use super::{Health, Reply};
-use crate::client::calls;
 
 pub(crate) use value::Json;
 

@@ -1,9 +1,8 @@
 //! The replies that commands print.
 
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::*;
 use etcd_proto::prost::Message as _;
-
-use crate::client::calls;
 
 /// The response for a command, with additional data of the command.
 #[derive(Debug, Clone)]

@@ -11,6 +11,8 @@ mod bad_input;
 #[cfg(test)]
 mod catch_up;
 #[cfg(test)]
+mod clientv3;
+#[cfg(test)]
 mod console;
 #[cfg(test)]
 mod deploy;

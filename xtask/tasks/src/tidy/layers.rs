@@ -16,15 +16,15 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
     (0, "etcd-bolt", &[]),
     (0, "etcd-grpc", &[]),
     (0, "etcd-metrics", &[]),
-    (0, "etcd-cli", &[]),
     (0, "etcd-failpoints", &[]),
     (1, "etcd-config", &["etcd-membership"]),
     (1, "etcd-http", &["etcd-tls", "etcd-net"]),
-    (1, "etcd-discovery", &["etcd-proto", "etcd-membership", "etcd-tls", "etcd-net"]),
+    (1, "etcd-clientv3", &["etcd-proto", "etcd-tls", "etcd-net"]),
     (1, "etcd-dns", &["etcd-membership", "etcd-net"]),
     (1, "etcd-storage", &["etcd-metrics"]),
     (1, "etcd-wal", &["etcd-proto"]),
-    (2, "etcd-bootstrap", &["etcd-membership", "etcd-net", "etcd-discovery", "etcd-dns"]),
+    (2, "etcd-cli", &["etcd-clientv3"]),
+    (2, "etcd-discovery", &["etcd-proto", "etcd-membership", "etcd-tls", "etcd-net", "etcd-clientv3"]),
     (2, "etcd-consensus", &["etcd-proto", "etcd-metrics", "etcd-wal"]),
     (2, "etcd-mvcc", &["etcd-proto", "etcd-metrics", "etcd-storage"]),
     (
@@ -33,7 +33,7 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
         &["etcd-proto", "etcd-membership", "etcd-metrics", "etcd-tls", "etcd-net", "etcd-http"],
     ),
     (
-        2,
+        3,
         "etcd-proxy",
         &[
             "etcd-proto",
@@ -42,10 +42,12 @@ const LAYERS: &[(u8, &str, &[&str])] = &[
             "etcd-net",
             "etcd-cli",
             "etcd-grpc",
+            "etcd-clientv3",
             "etcd-http",
             "etcd-dns",
         ],
     ),
+    (3, "etcd-bootstrap", &["etcd-membership", "etcd-net", "etcd-discovery", "etcd-dns"]),
     (3, "etcd-watch", &["etcd-proto", "etcd-mvcc"]),
     (
         3,
@@ -133,7 +135,10 @@ const ANY_BELOW: &[&str] = &["*"];
 
 /// Programs without a layer. Clients import the wire contracts, but no part of the server.
 const CLIENTS: &[(&str, &[&str])] = &[
-    ("etcdctl", &["etcd-cli", "etcd-proto", "etcd-membership", "etcd-tls", "etcd-net", "etcd-dns"]),
+    (
+        "etcdctl",
+        &["etcd-cli", "etcd-clientv3", "etcd-proto", "etcd-membership", "etcd-tls", "etcd-net", "etcd-dns"],
+    ),
     ("xtask", &[]),
     ("xtask-tasks", &["etcd-testkit", "xtask"]),
     ("xtask-cluster", &["etcd-testkit", "xtask"]),

@@ -4,16 +4,15 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::watch_request::RequestUnion;
 use etcd_proto::etcdserverpb::{
-    DeleteRangeRequest, LeaseGrantRequest, LeaseGrantResponse, LeaseKeepAliveRequest, LeaseKeepAliveResponse,
-    LeaseRevokeRequest, LeaseRevokeResponse, RangeRequest, RangeResponse, TxnResponse, WatchCreateRequest,
+    DeleteRangeRequest, LeaseGrantRequest, LeaseRevokeRequest, RangeRequest, WatchCreateRequest,
     WatchProgressRequest, WatchResponse,
 };
 use etcd_proto::mvccpb::event::EventType;
 use etcd_proto::mvccpb::{Event, KeyValue};
-use etcd_proto::prost::Message;
 use http::uri::PathAndQuery;
 use tokio::sync::mpsc;
 use tokio::time::{interval, sleep, timeout};
@@ -21,11 +20,12 @@ use tonic::{Code, Status};
 use tracing::{debug, warn};
 
 use super::owned::{MAX_KEYS, Written};
-use super::transaction::{PATH, Transaction};
+use super::transaction::Transaction;
 use super::watches::{LEASING_KEYS, request};
 use super::{Leasing, REVOKE};
 use crate::grpc::cache::Span;
 use crate::grpc::call::own_headers;
+use crate::grpc::cluster::CALL_TIMEOUT;
 use crate::grpc::frame::{decode, queued};
 
 /// Seconds after which others can write to the keys of a proxy that has failed.
@@ -74,17 +74,16 @@ impl Leasing {
     pub(in crate::grpc) async fn stop(&self) {
         let lease = self.0.owned.lock().end();
         let Some(id) = lease else { return };
-        let path = "/etcdserverpb.Lease/LeaseRevoke";
-        let revoked = self.call::<LeaseRevokeResponse>(path, &LeaseRevokeRequest { id }).await;
-        if let Err(error) = revoked {
-            debug!(error = error.message(), "cannot revoke the lease of leasing keys; it expires");
+        if let Err(error) = self.0.cluster.client.call(&calls::LEASE_REVOKE, LeaseRevokeRequest { id }).await
+        {
+            debug!(%error, "cannot revoke the lease of leasing keys; it expires");
         }
     }
 
     async fn keep_session(&self) -> Result<Infallible, Status> {
         let sent = Instant::now();
-        let request = LeaseGrantRequest { ttl: TTL, id: 0 };
-        let granted: LeaseGrantResponse = self.call("/etcdserverpb.Lease/LeaseGrant", &request).await?;
+        let granted =
+            self.0.cluster.client.call(&calls::LEASE_GRANT, LeaseGrantRequest { ttl: TTL, id: 0 }).await?;
         self.0.owned.lock().begin(granted.id, sent + certain(granted.ttl));
         let revision = granted.header.map_or(0, |header| header.revision);
         tokio::select! {
@@ -101,14 +100,14 @@ impl Leasing {
             let sent = Instant::now();
             let idle = self.0.owned.lock().take_idle(sent);
             idle.into_iter().for_each(|(key, since)| self.delete_in_background(&key, since));
-            let path = "/etcdserverpb.Lease/LeaseKeepAlive";
-            match self.call::<LeaseKeepAliveResponse>(path, &LeaseKeepAliveRequest { id }).await {
+            let client = &self.0.cluster.client;
+            match client.within(CALL_TIMEOUT, client.renew(id)).await {
                 Ok(renewed) if renewed.ttl > 0 => {
                     self.0.owned.lock().extend(sent + certain(renewed.ttl));
                 }
                 Ok(_) => return Err(Status::not_found("etcdserver: requested lease not found")),
                 // The lease is valid for some more time.
-                Err(error) => debug!(error = error.message(), "cannot renew the lease of leasing keys"),
+                Err(error) => debug!(%error, "cannot renew the lease of leasing keys"),
             }
         }
     }
@@ -117,8 +116,8 @@ impl Leasing {
     async fn check_access(&self) -> Result<(), Status> {
         let key = self.0.prefix.with(&Bytes::from_static(b"\0"));
         let request = RangeRequest { key, serializable: true, ..RangeRequest::default() };
-        match self.call::<RangeResponse>("/etcdserverpb.KV/Range", &request).await {
-            Err(status) if is_refusal(&status) => Err(status),
+        match self.0.cluster.client.call(&calls::RANGE, request).await.map_err(Status::from) {
+            Err(status) if is_auth_error(&status) => Err(status),
             _ => Ok(()),
         }
     }
@@ -151,7 +150,7 @@ impl Leasing {
         let opened = self.0.cluster.open(&path, &headers, queued(queue));
         let mut responses = match timeout(MAX_SILENCE, opened).await {
             Ok(Ok(responses)) => responses,
-            Ok(Err(status)) if is_refusal(&status) => return Err(status),
+            Ok(Err(status)) if is_auth_error(&status) => return Err(status),
             _ => return Ok(()),
         };
         self.0.owned.lock().watch_all(requests.clone());
@@ -254,20 +253,11 @@ impl Leasing {
         let transaction = Transaction::default()
             .if_created_at(&Span::one(leasing_key), since)
             .then(Request::RequestDeleteRange(delete));
-        self.call::<TxnResponse>(PATH, transaction.request()).await.map(drop)
-    }
-
-    /// Makes a call of this proxy.
-    pub(super) async fn call<A: Message + Default>(
-        &self,
-        path: &'static str,
-        request: &impl Message,
-    ) -> Result<A, Status> {
-        self.0.cluster.call_in_time(path, &own_headers(), request).await
+        Ok(self.0.cluster.client.call(&calls::TXN, transaction.request().clone()).await.map(drop)?)
     }
 }
 
 /// Returns whether the members refuse calls without a user.
-fn is_refusal(status: &Status) -> bool {
+fn is_auth_error(status: &Status) -> bool {
     matches!(status.code(), Code::PermissionDenied | Code::Unauthenticated | Code::InvalidArgument)
 }

@@ -76,7 +76,7 @@ pub(super) fn ranges(
 }
 
 /// Returns the encoded response of an operation, as if it were a call of its own.
-pub(super) fn respond(header: Option<ResponseHeader>, operation: ResponseOp) -> Option<Bytes> {
+pub(super) fn encode_response(header: Option<ResponseHeader>, operation: ResponseOp) -> Option<Bytes> {
     Some(match operation.response? {
         Response::ResponseRange(response) => encode(&RangeResponse { header, ..response }),
         Response::ResponsePut(response) => encode(&PutResponse { header, ..response }),

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use etcd_clientv3::calls;
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::{PutRequest, RangeResponse, TxnResponse};
 use etcd_proto::mvccpb::KeyValue;
@@ -13,7 +14,7 @@ use tokio::time::timeout;
 use tonic::{Code, Status};
 
 use super::owned::Written;
-use super::transaction::{PATH, Transaction, range, ranges, respond};
+use super::transaction::{PATH, Transaction, encode_response, range, ranges};
 use super::{Leasing, REVOKE};
 use crate::grpc::cache::Span;
 use crate::grpc::call::{Call, has_credentials};
@@ -74,14 +75,14 @@ impl Leasing {
             let checked = self.leasing_keys(span);
             transaction = transaction.if_created_at(&checked, own.unwrap_or(0)).otherwise(range(&checked));
         }
-        let answered = self.0.cluster.call(PATH, &call.headers, transaction.request()).await?;
-        let TxnResponse { header, succeeded, responses } = answered;
+        let response = self.0.cluster.call(PATH, &call.headers, transaction.request()).await?;
+        let TxnResponse { header, succeeded, responses } = response;
         let mut responses = responses.into_iter();
         if !succeeded {
             let owners = ranges(header, responses).flat_map(|range| range.kvs).collect();
             return Ok(Attempt::Refused(writes.end_without_change(owners)));
         }
-        let response = responses.next().and_then(|operation| respond(header, operation));
+        let response = responses.next().and_then(|operation| encode_response(header, operation));
         writes.end(ranges(header, responses));
         response
             .map(Attempt::Done)
@@ -111,7 +112,7 @@ impl Leasing {
             let transaction = Transaction::default()
                 .if_created_at(&Span::one(&leasing_key), create_revision)
                 .then(Request::RequestPut(put));
-            let _: TxnResponse = self.call(PATH, transaction.request()).await?;
+            self.0.cluster.client.call(&calls::TXN, transaction.request().clone()).await?;
         }
         Ok(Some(leasing_key))
     }

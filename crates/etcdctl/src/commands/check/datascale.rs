@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use etcd_cli::{Code, Failure, Progress, screen};
+use etcd_clientv3::Client;
 use tokio::time::sleep;
 
 use super::load::{Pair, Writers};
 use super::{Options, check_empty, compact, defragment, delete_all};
-use crate::client::Client;
 use crate::context::Context;
 
 /// The interval at which the number of finished writes is checked.
@@ -59,7 +59,8 @@ pub(super) async fn run(context: &Context, prefix: &str, options: &Options) -> R
 /// Returns the memory usage of the first endpoint's process in bytes.
 async fn memory(client: &Client, when: &str) -> Result<f64, Failure> {
     const NAME: &str = "process_resident_memory_bytes ";
-    let reason = match client.page("/metrics").await {
+    let first = client.endpoints().into_iter().next().unwrap_or_default();
+    let reason = match client.only(&first).page("/metrics").await {
         Ok(page) => match page.lines().find_map(|line| line.strip_prefix(NAME)?.trim().parse().ok()) {
             Some(bytes) => return Ok(bytes),
             None => format!("could not find: {}", NAME.trim()),

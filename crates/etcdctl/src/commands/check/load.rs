@@ -6,12 +6,12 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use etcd_cli::{Failure, screen};
+use etcd_clientv3::{Client, calls};
 use etcd_proto::etcdserverpb::PutRequest;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-use crate::client::{Client, calls};
 use crate::context::Context;
 
 /// The results of all writes.

@@ -3,11 +3,11 @@
 use std::time::{Duration, Instant};
 
 use etcd_cli::{Code, Failure, Progress, screen};
+use etcd_clientv3::Client;
 use tokio::time::interval;
 
 use super::load::{Pair, Stats, Writers};
 use super::{Options, check_empty, compact, defragment, delete_all};
-use crate::client::Client;
 use crate::commands::signals::Signals;
 use crate::context::Context;
 

@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use etcd_proto::keys::prefix_range;
 use bytes::Bytes;
+use etcd_clientv3::{Client, WatchUpdate, Watches};
 use etcd_proto::etcdserverpb::{WatchCreateRequest, WatchResponse};
+use etcd_proto::keys::prefix_range;
 use etcd_proto::mvccpb::Event;
 use etcd_proto::mvccpb::event::EventType;
 use futures_util::{Stream, StreamExt as _, stream};
@@ -13,7 +14,6 @@ use serde::Serialize;
 use tokio::time::{Instant, timeout_at};
 
 use super::bytes64::Bytes64;
-use crate::client::{Client, WatchUpdate, Watches};
 
 /// Changes within this time are sent in one batch.
 const PAUSE: Duration = Duration::from_millis(150);

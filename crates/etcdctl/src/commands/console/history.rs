@@ -1,11 +1,11 @@
 //! Reads earlier versions of a key.
 
 use bytes::Bytes;
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::RangeRequest;
 use serde::Serialize;
 
 use super::key::Version;
-use crate::client::{CallError, Client, calls};
 
 /// The maximum number of versions in a response. Each version costs a request.
 const MAX_VERSIONS: usize = 20;

@@ -4,9 +4,8 @@ use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use etcd_cli::Failure;
+use etcd_clientv3::CallError;
 use serde_json::json;
-
-use crate::client::CallError;
 
 /// An error response with a message for the page.
 #[derive(Debug)]

@@ -1,12 +1,12 @@
 //! Reads a key with its value.
 
 use bytes::Bytes;
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::{LeaseTimeToLiveRequest, RangeRequest};
 use etcd_proto::mvccpb::KeyValue;
 use serde::Serialize;
 
 use super::bytes64::Bytes64;
-use crate::client::{CallError, Client, calls};
 
 /// The maximum size of a value that is sent completely. By default, servers reject requests above 1.5 MiB.
 const MAX_VALUE_SIZE: usize = 8 << 20;

@@ -1,11 +1,11 @@
 //! Reads leases and their keys.
 
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::{LeaseLeasesRequest, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse};
 use futures_util::{StreamExt as _, stream};
 use serde::Serialize;
 
 use super::bytes64::Bytes64;
-use crate::client::{CallError, Client, calls};
 
 /// The maximum number of leases in the list. Each lease costs a request.
 const MAX_LEASES: usize = 200;

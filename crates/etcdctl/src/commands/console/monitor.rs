@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Bytes;
+use etcd_clientv3::Client;
 use futures_util::{Stream, StreamExt as _, stream};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -13,7 +14,6 @@ use tokio::time::{Instant, sleep_until};
 
 use super::overview::Observer;
 use super::routes::line;
-use crate::client::Client;
 use crate::commands::explain::Survey;
 
 /// The interval between two surveys.
@@ -43,7 +43,7 @@ impl Monitor {
     pub(super) fn start(client: &Client) -> Self {
         let (updates, _) = broadcast::channel(16);
         let shared = Arc::new(Shared { recent: Mutex::default(), updates, opened: Notify::new() });
-        tokio::spawn(watch(client.with_limit(LIMIT), Arc::clone(&shared)));
+        tokio::spawn(watch(client.with_timeout(LIMIT), Arc::clone(&shared)));
         Self { shared }
     }
 

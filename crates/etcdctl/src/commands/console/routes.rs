@@ -9,6 +9,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router, middleware};
+use etcd_clientv3::Client;
 use futures_util::{Stream, StreamExt as _};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -20,7 +21,6 @@ use super::bytes64::Bytes64;
 use super::http_error::HttpError;
 use super::monitor::Monitor;
 use super::{assets, changes, history, key, leases, tree, write};
-use crate::client::Client;
 
 /// The maximum number of parallel requests. Streams only count until their response begins.
 const MAX_REQUESTS: usize = 32;
@@ -79,7 +79,7 @@ pub(super) fn router(client: Client, access: Access, allows_writes: bool) -> Rou
 }
 
 async fn options(State(console): State<Console>) -> impl IntoResponse {
-    let endpoints: Vec<String> = console.client.endpoints().map(ToString::to_string).collect();
+    let endpoints: Vec<String> = console.client.endpoints();
     Json(json!({ "allows_writes": console.allows_writes, "endpoints": endpoints }))
 }
 

@@ -7,14 +7,14 @@
 
 use std::time::{Duration, Instant};
 
-use etcd_proto::keys::{OPEN_END, prefix_end, prefix_range};
 use bytes::Bytes;
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_proto::etcdserverpb::{RangeRequest, RangeResponse};
+use etcd_proto::keys::{OPEN_END, prefix_end, prefix_range};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde::Serialize;
 
 use super::bytes64::Bytes64;
-use crate::client::{CallError, Client, calls};
 
 const SEPARATOR: u8 = b'/';
 

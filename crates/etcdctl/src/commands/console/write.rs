@@ -1,6 +1,7 @@
 //! Writes and deletes keys for the page.
 
 use axum::http::StatusCode;
+use etcd_clientv3::{Client, calls};
 use etcd_proto::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::{Compare, DeleteRangeRequest, PutRequest, RequestOp, TxnRequest};
@@ -8,7 +9,6 @@ use serde::Deserialize;
 
 use super::bytes64::Bytes64;
 use super::http_error::HttpError;
-use crate::client::{Client, calls};
 
 /// A request to write or delete a key.
 #[derive(Debug, Deserialize)]

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime};
 
+use etcd_net::Endpoint;
+use etcd_clientv3::{CallError, Client, calls};
 use etcd_cli::Failure;
 use etcd_proto::etcdserverpb::{
     AlarmMember, AlarmRequest, HashKvRequest, HashKvResponse, Member, MemberListRequest, RangeRequest,
@@ -11,7 +13,6 @@ use etcd_proto::etcdserverpb::{
 use futures_util::future::join_all;
 
 use super::disk::Disk;
-use crate::client::{CallError, Client, Endpoint, calls};
 use crate::metrics;
 
 /// The time for which the expiry time of a certificate is cached.
@@ -115,7 +116,7 @@ impl Survey {
             self.members = response.members;
         }
         let members = self.members.clone();
-        let given: Vec<String> = self.client.endpoints().map(ToString::to_string).collect();
+        let given: Vec<String> = self.client.endpoints();
         let advertised: Vec<(u64, &String)> = members
             .iter()
             .flat_map(|member| member.client_ur_ls.iter().map(|url| (member.id, url)))
@@ -186,6 +187,7 @@ async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (A
         (status, read)
     };
     let ((status, read), metrics, certificate) = tokio::join!(calls, client.page("/metrics"), certificate);
+    let metrics = metrics.map_err(|error| error.to_string());
     let left = |end: SystemTime| end.duration_since(SystemTime::now()).unwrap_or_default();
     let asked = Asked {
         endpoint: endpoint.to_owned(),

@@ -6,11 +6,11 @@ use std::os::unix::ffi::OsStringExt as _;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 use etcd_cli::{Code, Failure, screen, with_go_syntax};
+use etcd_clientv3::Watches;
 use etcd_proto::etcdserverpb::WatchCreateRequest;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use super::{Keys, Options, show};
-use crate::client::Watches;
 use crate::commands::txn::words;
 use crate::context::Context;
 
