@@ -20,9 +20,10 @@ async fn main() -> Result<(), Box<dyn Error>> {
         return Err("usage: peers <token's URL> <name> <own URL>".into());
     };
     println!("registering as {name}, and waiting for the others");
-    let found = join_v2(&V2Options::new(service), name, &own_url.parse()?).await?;
+    let options = V2Options::new(service); // such as "https://discovery.example.com/<token>"
+    let found = join_v2(&options, name, &own_url.parse()?).await?;
     for (peer, urls) in found.members.iter() {
-        println!("{peer} is at {urls}{}", if peer == name { " (this program)" } else { "" });
+        println!("{peer} is at {urls}");
     }
     Ok(())
 }

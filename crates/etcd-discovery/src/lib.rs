@@ -20,11 +20,14 @@
 //! This crate opens no port, writes no file, and does not know Raft: any program can use it to find its
 //! peers.
 //!
+//! The features `v2` and `v3` select the protocols. Both are on by default.
+//!
 //! ```no_run
+//! # #[cfg(feature = "v2")]
 //! # async fn example() -> Result<(), Box<dyn std::error::Error>> {
 //! use etcd_discovery::{V2Options, join_v2};
 //!
-//! let options = V2Options::new("http://10.0.1.5:2379/v2/keys/discovery/6c007a14875d53d9bf0ef5a6fc0257c817f0fb83");
+//! let options = V2Options::new("https://discovery.example.com/6c007a14875d53d9bf0ef5a6fc0257c8");
 //! let found = join_v2(&options, "infra0", &"http://10.0.1.10:2380".parse()?).await?;
 //! println!("{}", found.members); // infra0=http://10.0.1.10:2380,infra1=…
 //! # Ok(())
@@ -34,21 +37,29 @@
 mod entry;
 mod error;
 mod join;
-mod options;
 mod progress;
 mod retry;
 mod sleeper;
 #[cfg(test)]
 mod tests;
+#[cfg(feature = "v2")]
 mod v2;
+#[cfg(feature = "v3")]
 mod v3;
 
 #[doc(hidden)]
+#[cfg(all(feature = "v2", feature = "v3"))]
 pub mod fuzz;
+
+#[cfg(feature = "v3")]
+pub use etcd_clientv3::User;
+pub use etcd_membership::{MemberId, Url, Urls, UrlsMap};
+pub use etcd_tls::{Options as TlsOptions, Pair, Tls};
 
 pub use entry::DiscoveredCluster;
 pub use error::DiscoveryError;
-pub use options::{Password, V2Options, V3Options};
 pub use sleeper::{RealPauses, Sleeper};
-pub use v2::join_v2;
-pub use v3::join_v3;
+#[cfg(feature = "v2")]
+pub use v2::{V2Options, join_v2};
+#[cfg(feature = "v3")]
+pub use v3::{V3Options, join_v3};

@@ -17,6 +17,7 @@ pub(crate) enum Failure {
     /// It may disappear after some time. Contains the reason.
     Temporary(String),
     /// There was no answer in time.
+    #[cfg_attr(not(feature = "v2"), allow(dead_code, reason = "v3 retries it like other failures"))]
     Timeout,
     /// A retry would not help.
     Permanent(DiscoveryError),

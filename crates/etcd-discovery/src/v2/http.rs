@@ -4,6 +4,7 @@ use std::error::Error as _;
 use std::time::Duration;
 
 use etcd_net::{Address, Resolver};
+use etcd_tls::{Tls, rustls};
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{CONTENT_TYPE, LOCATION};
 use reqwest::redirect::Policy;
@@ -11,8 +12,8 @@ use reqwest::{Client, Method, Proxy, Response, StatusCode};
 use tokio::time::timeout;
 use url::Url;
 
+use super::V2Options;
 use crate::error::DiscoveryError;
-use crate::options::V2Options;
 use crate::retry::Failure;
 
 /// Maximum size of a body, in bytes; enough for ten thousand members.
@@ -50,9 +51,7 @@ impl Http {
             |reason: String| DiscoveryError::InvalidUrl { url: without_password(&options.url), reason };
         let mut base = Url::parse(&options.url).map_err(|error| invalid(error.to_string()))?;
         match base.scheme() {
-            "http" => {}
-            "https" if options.tls.is_some() => {}
-            "https" => return Err(invalid("there are no certificates to trust for https".to_owned())),
+            "http" | "https" => {}
             other => return Err(invalid(format!("the scheme must be http or https, not {other}"))),
         }
         if base.host().is_none() {
@@ -62,7 +61,7 @@ impl Http {
         base.set_fragment(None);
         let path = base.path().trim_end_matches('/').to_owned();
         base.set_path(&path);
-        let client = client(options).map_err(|error| match error {
+        let client = client(options, base.scheme() == "https").map_err(|error| match error {
             ClientError::Proxy(reason) => DiscoveryError::InvalidProxy { reason },
             ClientError::Other(reason) => invalid(reason),
         })?;
@@ -160,10 +159,12 @@ enum ClientError {
     Other(String),
 }
 
-fn client(options: &V2Options) -> Result<Client, ClientError> {
-    let tls = match &options.tls {
-        Some(tls) => rustls::ClientConfig::clone(tls),
-        None => empty_tls_config()?,
+fn client(options: &V2Options, is_https: bool) -> Result<Client, ClientError> {
+    let tls = match options.tls.clone().map_or_else(Tls::system, Ok).and_then(|tls| tls.client_config()) {
+        Ok(tls) => rustls::ClientConfig::clone(&tls),
+        Err(error) if is_https => return Err(ClientError::Other(error.to_string())),
+        // A system without trusted certificates can still use `http`.
+        Err(_) => empty_tls_config()?,
     };
     let mut builder = Client::builder()
         .tls_backend_preconfigured(tls)
@@ -172,8 +173,7 @@ fn client(options: &V2Options) -> Result<Client, ClientError> {
         // etcd 3.5 only uses --discovery-proxy here, and not the proxy of the environment.
         .no_proxy()
         .user_agent(concat!("etcd-discovery/", env!("CARGO_PKG_VERSION")));
-    let proxy = options.proxy.expose();
-    if !proxy.is_empty() {
+    if let Some(proxy) = &options.proxy {
         let address = if proxy.starts_with("http") { proxy.to_owned() } else { format!("http://{proxy}") };
         Url::parse(&address).map_err(|error| ClientError::Proxy(error.to_string()))?;
         builder = builder.proxy(Proxy::all(&address).map_err(|error| ClientError::Proxy(reason(&error)))?);
@@ -245,7 +245,7 @@ fn reason(error: &reqwest::Error) -> String {
 }
 
 /// Returns a URL without user and password: without the text between the first `//` and an `@`.
-fn without_password(url: &str) -> String {
+pub(super) fn without_password(url: &str) -> String {
     let Some(start) = url.find("//").map(|slashes| slashes + 2) else { return url.to_owned() };
     let end = url[start..].find(['/', '?', '#']).map_or(url.len(), |length| start + length);
     match url[start..end].rfind('@') {
@@ -284,14 +284,15 @@ mod tests {
 
     #[test]
     fn invalid_urls_are_refused() {
-        for url in ["", "t", "ftp://h/t", "https://h/t", "http:///", "http://[::1"] {
+        for url in ["", "t", "ftp://h/t", "http:///", "http://[::1"] {
             assert!(
                 matches!(Http::new(&V2Options::new(url)), Err(DiscoveryError::InvalidUrl { .. })),
                 "{url}"
             );
         }
         let proxied = |proxy: &str| {
-            let options = V2Options { proxy: crate::Password::new(proxy), ..V2Options::new("http://h/t") };
+            let options = V2Options { proxy: Some(proxy.to_owned()), ..V2Options::new("http://h/t") };
+            assert!(!format!("{options:?}").contains("secret"));
             Http::new(&options).map(|_| ())
         };
         for proxy in ["http://[::1", "http://user:secret@[::1", "[::1"] {

@@ -6,6 +6,7 @@
 //! ```
 
 mod http;
+mod options;
 mod reply;
 
 use std::collections::BTreeSet;
@@ -14,11 +15,11 @@ use std::time::Duration;
 use etcd_membership::Urls;
 
 use self::http::{Http, Reply};
+pub use self::options::V2Options;
 use self::reply::{KeysError, KeysResponse};
 use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::{DiscoveryError, shorten};
 use crate::join::{Registry, join, parse_size};
-use crate::options::V2Options;
 use crate::retry::Failure;
 
 const KEY_NOT_FOUND: u32 = 100;
@@ -167,6 +168,7 @@ fn entries_in(reply: &Reply) -> Result<(Vec<Entry>, u64), Failure> {
 }
 
 /// Parses an answer both as size and as members; see [`crate::fuzz`].
+#[cfg(feature = "v3")]
 pub(crate) fn fuzz_response(
     status: u16,
     body: &[u8],

@@ -6,22 +6,24 @@
 //! ```
 
 mod address;
-mod connect;
+mod options;
 mod service;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use etcd_clientv3::{Bytes, calls};
 use etcd_membership::{MemberId, Urls};
-use etcd_proto::etcdserverpb::{PutRequest, RangeRequest, RangeResponse};
+use etcd_proto::etcdserverpb::{PutRequest, RangeRequest, RangeResponse, WatchCreateRequest};
+use etcd_proto::keys::prefix_range;
 use etcd_proto::mvccpb::KeyValue;
 use tracing::warn;
 
+pub use self::options::V3Options;
 use self::service::Service;
 use crate::entry::{DiscoveredCluster, Entry, Local, check};
 use crate::error::{DiscoveryError, shorten};
 use crate::join::{Registry, join, parse_size};
-use crate::options::V3Options;
 use crate::retry::Failure;
 
 /// Registers with a v3 discovery service, and waits for the other members.
@@ -58,9 +60,9 @@ impl Keys {
         format!("{}members/", self.prefix)
     }
 
-    /// Returns the first key after all members.
-    fn members_end(&self) -> String {
-        format!("{}members0", self.prefix)
+    /// Returns key and range end for all members.
+    fn members_range(&self) -> (Bytes, Bytes) {
+        prefix_range(self.members().into())
     }
 }
 
@@ -75,39 +77,35 @@ impl Registry for V3 {
     type Position = i64;
 
     fn address(&self) -> String {
-        self.service.address()
+        self.service.address.clone()
     }
 
     async fn size(&mut self) -> Result<usize, Failure> {
         let key = self.keys.size();
         let request = RangeRequest { key: key.clone().into(), ..RangeRequest::default() };
-        let response = self.service.range(request).await?;
+        let response = self.service.call(&calls::RANGE, request).await?;
         size_in(&response, key)
     }
 
     async fn entries(&mut self) -> Result<(Vec<Entry>, i64), Failure> {
-        let members = self.keys.members();
-        let range_end = self.keys.members_end();
-        let request = RangeRequest {
-            key: members.clone().into(),
-            range_end: range_end.into(),
-            ..RangeRequest::default()
-        };
-        let response = self.service.range(request).await?;
+        let (key, range_end) = self.keys.members_range();
+        let request = RangeRequest { key, range_end, ..RangeRequest::default() };
+        let response = self.service.call(&calls::RANGE, request).await?;
         let revision = response.header.as_ref().map_or(0, |header| header.revision);
-        Ok((entries_in(&response, &members), revision))
+        Ok((entries_in(&response, &self.keys.members()), revision))
     }
 
     async fn register(&mut self, local: &Local) -> Result<(), Failure> {
         let key = format!("{}{}", self.keys.members(), local.id);
         let request =
             PutRequest { key: key.into(), value: local.value.clone().into(), ..PutRequest::default() };
-        self.service.put(request).await
+        self.service.call(&calls::PUT, request).await.map(drop)
     }
 
     async fn wait_for_change(&mut self, since: i64) -> Result<(), Failure> {
-        let (from, to) = (self.keys.members(), self.keys.members_end());
-        self.service.watch(from, to, since.saturating_add(1), self.wait_timeout).await
+        let ((key, range_end), start_revision) = (self.keys.members_range(), since.saturating_add(1));
+        let request = WatchCreateRequest { key, range_end, start_revision, ..WatchCreateRequest::default() };
+        self.service.watch(request, self.wait_timeout).await
     }
 }
 
@@ -134,6 +132,7 @@ fn entries_in(response: &RangeResponse, members: &str) -> Vec<Entry> {
 }
 
 /// Parses an answer for the token `t` both as size and as members; see [`crate::fuzz`].
+#[cfg(feature = "v2")]
 pub(crate) fn fuzz_response(response: &RangeResponse) -> (Result<usize, Failure>, Vec<Entry>) {
     let keys = Keys { prefix: "/_etcd/registry/t/".to_owned() };
     (size_in(response, keys.size()), entries_in(response, &keys.members()))

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use etcd_discovery::Password;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy_bidirectional};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -67,7 +66,7 @@ async fn requests_pass_through_the_proxy() {
     let proxy = Proxy::start().await;
     for prefix in ["", "http://"] {
         let mut options = without_pauses(&url);
-        options.proxy = Password::new(format!("{prefix}{}", proxy.address));
+        options.proxy = Some(format!("{prefix}{}", proxy.address));
         let before = proxy.forwarded.load(Ordering::Relaxed);
         let joined = join(&options, 0).await;
         assert!(joined.is_ok() || !prefix.is_empty(), "{joined:?}");
@@ -82,7 +81,7 @@ async fn https_passes_through_a_tunnel() {
     let proxy = Proxy::start().await;
     let mut options = without_pauses(&https.url);
     options.tls = Some(https.client(false));
-    options.proxy = Password::new(&proxy.address);
+    options.proxy = Some(proxy.address.clone());
     let (name, urls) = member(0);
     let found = etcd_discovery::join_v2(&options, &name, &urls).await.unwrap();
     assert_eq!(found.members.len(), 1);

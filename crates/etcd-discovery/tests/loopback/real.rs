@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
-use etcd_discovery::{DiscoveredCluster, DiscoveryError, Password, V2Options, V3Options, join_v2, join_v3};
+use etcd_discovery::{DiscoveredCluster, DiscoveryError, User, V2Options, V3Options, join_v2, join_v3};
 use etcd_membership::Urls;
 use etcd_proto::etcdserverpb::PutRequest;
 use etcd_proto::etcdserverpb::kv_client::KvClient;
@@ -168,7 +168,7 @@ async fn v3_keys_and_answers() {
     assert_eq!(join(v3(&go, "t"), 2).await, Err(DiscoveryError::Full { size: 2 }));
     // The user is ignored if authentication is off.
     let mut options = v3(&go, "t");
-    (options.user, options.password) = ("root".into(), Password::new("secret"));
+    options.user = Some(User::Password { name: "root".into(), password: "secret".into() });
     assert!(!format!("{options:?}").contains("secret"));
     assert_eq!(join(options, 0).await.unwrap().members, first.members);
 }

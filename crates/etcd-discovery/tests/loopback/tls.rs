@@ -1,13 +1,16 @@
 //! Tests with a v2 service behind TLS, and with different client certificates.
 
 use std::net::SocketAddr;
+use std::pin::Pin;
+use std::process::Command;
 use std::sync::Arc;
+use std::time::Duration;
 
-use etcd_discovery::DiscoveryError;
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use etcd_discovery::{Pair, Sleeper, Tls, TlsOptions, V2Options};
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rustls::pki_types::PrivateKeyDer;
 use rustls::server::WebPkiClientVerifier;
-use rustls::{ClientConfig, RootCertStore, ServerConfig};
+use rustls::{RootCertStore, ServerConfig};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
@@ -17,8 +20,8 @@ use crate::keys::{Keys, NoSleep, join, without_pauses};
 /// A service for one member, with a certificate for 127.0.0.1.
 pub(crate) struct Https {
     pub(crate) url: String,
-    roots: Arc<RootCertStore>,
-    identity: (CertificateDer<'static>, PrivateKeyDer<'static>),
+    /// The CA, and the certificate and key of a client.
+    files: tempfile::TempDir,
 }
 
 struct Listener(TcpListener, TlsAcceptor);
@@ -48,26 +51,27 @@ fn provider() -> Arc<rustls::crypto::CryptoProvider> {
 impl Https {
     pub(crate) async fn start(asks_for_certificates: bool) -> Self {
         let mut authority = CertificateParams::new(Vec::new()).unwrap();
+        authority.distinguished_name.push(DnType::CommonName, "authority");
         authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().unwrap()).unwrap();
         let issue = |name: &str| {
             let key = KeyPair::generate().unwrap();
             let params = CertificateParams::new(vec![name.to_owned()]).unwrap();
-            let certificate = params.signed_by(&key, &authority).unwrap();
-            (certificate.der().clone(), PrivateKeyDer::try_from(key.serialize_der()).unwrap())
+            (params.signed_by(&key, &authority).unwrap(), key)
         };
         let mut roots = RootCertStore::empty();
         roots.add(authority.der().clone()).unwrap();
         let roots = Arc::new(roots);
         let builder = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
         let builder = if asks_for_certificates {
-            let verifier = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider());
+            let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider());
             builder.unwrap().with_client_cert_verifier(verifier.build().unwrap())
         } else {
             builder.unwrap().with_no_client_auth()
         };
         let (certificate, key) = issue("127.0.0.1");
-        let config = builder.with_single_cert(vec![certificate], key).unwrap();
+        let key = PrivateKeyDer::try_from(key.serialize_der()).unwrap();
+        let config = builder.with_single_cert(vec![certificate.der().clone()], key).unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("https://{}/v2/keys/token", listener.local_addr().unwrap());
         let keys = Keys::new("1");
@@ -75,19 +79,18 @@ impl Https {
             .fallback(async move |request: axum::extract::Request| keys.respond(request).await);
         let listener = Listener(listener, TlsAcceptor::from(Arc::new(config)));
         tokio::spawn(async move { axum::serve(listener, router).await });
-        Self { url, roots, identity: issue("client") }
+        let ((certificate, key), files) = (issue("client"), tempfile::tempdir().unwrap());
+        for (name, pem) in [("ca", authority.pem()), ("cert", certificate.pem()), ("key", key.serialize_pem())] {
+            std::fs::write(files.path().join(name), pem).unwrap();
+        }
+        Self { url, files }
     }
 
     /// Returns a TLS configuration that trusts the service, with or without a client certificate.
-    pub(crate) fn client(&self, shows_certificate: bool) -> Arc<ClientConfig> {
-        let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
-        let builder = builder.unwrap().with_root_certificates(self.roots.clone());
-        let (certificate, key) = &self.identity;
-        Arc::new(if shows_certificate {
-            builder.with_client_auth_cert(vec![certificate.clone()], key.clone_key()).unwrap()
-        } else {
-            builder.with_no_client_auth()
-        })
+    pub(crate) fn client(&self, shows_certificate: bool) -> Arc<Tls> {
+        let file = |name| self.files.path().join(name);
+        let client = shows_certificate.then(|| Pair { cert: file("cert"), key: file("key") });
+        Tls::load(TlsOptions { trusted_ca: Some(file("ca")), client, ..TlsOptions::default() }).unwrap()
     }
 }
 
@@ -118,8 +121,28 @@ async fn certificates_that_are_not_trusted() {
     }
 }
 
-#[tokio::test]
-async fn https_without_trusted_cas() {
-    let error = join(&without_pauses("https://127.0.0.1:1/v2/keys/token"), 0).await.unwrap_err();
-    assert!(matches!(error, DiscoveryError::InvalidUrl { .. }), "{error}");
+/// The test starts itself again, because the certificates of the system are chosen by the environment.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn https_trusts_the_system_by_default() {
+    const URL: &str = "ETCD_TEST_DISCOVERY_URL";
+    if let Ok(url) = std::env::var(URL) {
+        let mut options = V2Options::new(&url);
+        (options.request_timeout, options.pauses) = (Duration::from_secs(60), Arc::new(NoRetry));
+        return assert_eq!(join(&options, 0).await.unwrap().members.len(), 1);
+    }
+    let https = Https::start(false).await;
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["--exact", "tls::https_trusts_the_system_by_default"]).env(URL, &https.url);
+    let output = command.env("SSL_CERT_FILE", https.files.path().join("ca")).output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && printed.contains("1 passed"), "{printed}");
+}
+
+#[derive(Debug)]
+struct NoRetry;
+
+impl Sleeper for NoRetry {
+    fn pause(&self, _length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+        panic!("a request has failed")
+    }
 }

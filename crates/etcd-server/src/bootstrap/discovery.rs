@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use etcd_bootstrap::Mechanism;
 use etcd_config::Discovery;
-use etcd_discovery::{Password, V2Options, V3Options};
+use etcd_discovery::{User, V2Options, V3Options};
 use etcd_net::Resolver;
 
 use crate::bootstrap::BootstrapSettings;
@@ -41,7 +41,7 @@ pub(crate) async fn mechanism(settings: &BootstrapSettings) -> Result<Mechanism,
     let tls = || client_tls(cert, key, cacert, *insecure_skip_tls_verify);
     if !url.is_empty() {
         let mut options = V2Options::new(url);
-        options.proxy = Password::new(proxy.expose());
+        options.proxy = (!proxy.is_empty()).then(|| proxy.expose().to_owned());
         if url.starts_with("https:") {
             options.tls = Some(tls()?);
         }
@@ -63,8 +63,8 @@ pub(crate) async fn mechanism(settings: &BootstrapSettings) -> Result<Mechanism,
             Some((user, password_part)) if password.is_empty() => (user, password_part),
             _ => (user.expose(), password.expose()),
         };
-        options.user = user.to_owned();
-        options.password = Password::new(password);
+        options.user = (!user.is_empty())
+            .then(|| User::Password { name: user.to_owned(), password: password.to_owned() });
         return Ok(Mechanism::DiscoveryV3(options));
     }
     if srv.is_empty() {
@@ -84,7 +84,7 @@ fn client_tls(
     key: &str,
     cacert: &str,
     skip_verify: bool,
-) -> Result<Arc<etcd_tls::rustls::ClientConfig>, StartError> {
+) -> Result<Arc<etcd_tls::Tls>, StartError> {
     let file = |path: &str| (!path.is_empty()).then(|| PathBuf::from(path));
     let pair = match (file(cert), file(key)) {
         (Some(cert), Some(key)) => Some(etcd_tls::Pair { cert, key }),
@@ -97,5 +97,8 @@ fn client_tls(
         skip_verify,
         ..etcd_tls::Options::default()
     };
-    Ok(Arc::new(etcd_tls::client_config(&options).map_err(StartError::DiscoveryTls)?))
+    let tls = etcd_tls::Tls::load(options).map_err(StartError::DiscoveryTls)?;
+    // This reads the certificates of the system, if they are needed.
+    tls.client_config().map_err(StartError::DiscoveryTls)?;
+    Ok(tls)
 }
