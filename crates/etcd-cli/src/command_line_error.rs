@@ -50,7 +50,7 @@ fn group(error: &clap::Error) -> Option<Vec<OsString>> {
 
 impl CommandLineError {
     /// Creates an error with this text.
-    pub fn error(text: impl std::fmt::Display) -> Self {
+    pub fn invalid(text: impl std::fmt::Display) -> Self {
         Self::Invalid(Failure::new(Code::Error, text))
     }
 
@@ -64,26 +64,26 @@ impl CommandLineError {
                 Self::Help(format!("{}\n", error.render().to_string().trim_end()))
             }
             ErrorKind::UnknownArgument if option.starts_with("--") => {
-                Self::error(format!("unknown flag: {option}"))
+                Self::invalid(format!("unknown flag: {option}"))
             }
             ErrorKind::UnknownArgument if option.starts_with('-') => {
                 let letter = option.chars().nth(1).unwrap_or_default();
-                Self::error(format!("unknown shorthand flag: '{letter}' in {option}"))
+                Self::invalid(format!("unknown shorthand flag: '{letter}' in {option}"))
             }
             ErrorKind::InvalidSubcommand => {
                 let name = context(ContextKind::InvalidSubcommand);
-                Self::error(format!(
+                Self::invalid(format!(
                     "unknown command \"{name}\" for \"{program}\"\nRun '{program} --help' for usage."
                 ))
             }
             ErrorKind::ValueValidation => {
                 let value = crate::go::quote(context(ContextKind::InvalidValue).as_bytes());
                 let reason = std::error::Error::source(error).map(ToString::to_string).unwrap_or_default();
-                Self::error(format!("invalid argument {value} for \"{option}\" flag: {reason}"))
+                Self::invalid(format!("invalid argument {value} for \"{option}\" flag: {reason}"))
             }
             _ => {
                 let text = error.render().to_string();
-                Self::error(text.trim_start_matches("error: ").trim_end())
+                Self::invalid(text.trim_start_matches("error: ").trim_end())
             }
         }
     }

@@ -78,7 +78,7 @@ pub enum DiscoveryError {
         /// The message of the service.
         message: String,
     },
-    /// The service did not answer in time.
+    /// The service did not respond in time.
     #[error("context deadline exceeded")]
     Timeout,
 }

@@ -10,10 +10,10 @@ use crate::join::{by_registration, cluster_members};
 use crate::retry::Failure;
 use crate::{v2, v3};
 
-/// Maximum length of an error text. It contains a few shortened quotes from the answer.
+/// Maximum length of an error text. It contains a few shortened quotes from the response.
 const MAX_TEXT: usize = 1 << 10;
 
-/// Handles any body as the answer of a v2 service, as success and as failure.
+/// Handles any body as the response of a v2 service, as success and as failure.
 pub fn v2_response(data: &[u8]) {
     for status in [200, 404] {
         let (size, entries) = v2::fuzz_response(status, data);
@@ -21,14 +21,14 @@ pub fn v2_response(data: &[u8]) {
     }
 }
 
-/// Handles any message as the answer of a v3 service.
+/// Handles any message as the response of a v3 service.
 pub fn v3_response(data: &[u8]) {
     let Ok(response) = RangeResponse::decode(data) else { return };
     let (size, entries) = v3::fuzz_response(&response);
     check_response(size, Ok(entries));
 }
 
-/// Continues with the parsed answer like a member that finds itself in it, at each possible position.
+/// Continues with the parsed response like a member that finds itself in it, at each possible position.
 fn check_response(size: Result<usize, Failure>, entries: Result<Vec<Entry>, Failure>) {
     match size {
         Ok(size) => assert!(size > 0, "a cluster without members"),
@@ -53,7 +53,7 @@ fn check_response(size: Result<usize, Failure>, entries: Result<Vec<Entry>, Fail
     }
 }
 
-/// Checks that the error is one short line, whatever the service answered.
+/// Checks that the error is one short line, whatever the service has sent.
 fn check_text(failure: Failure) {
     let text = match failure {
         Failure::Permanent(error) => error.to_string(),

@@ -44,10 +44,10 @@ pub(crate) async fn join<R: Registry>(
     registry: &mut R,
     token: &str,
     local: &Local,
-    pauses: &Arc<dyn Sleeper>,
+    sleeper: &Arc<dyn Sleeper>,
 ) -> Result<DiscoveredCluster, DiscoveryError> {
     let own = local.id.to_string();
-    let mut retry = Retry::new(Arc::clone(pauses), registry.address());
+    let mut retry = Retry::new(Arc::clone(sleeper), registry.address());
     let (size, entries, _) = read_state(registry, &mut retry, Phase::StatusCheck).await?;
     cluster_members(entries, size, &own)?;
     while let Err(failure) = registry.register(local).await {

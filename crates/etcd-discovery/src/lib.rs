@@ -10,7 +10,7 @@
 //!
 //! # Invariants
 //! - All members of a token get the same [`DiscoveredCluster`], or an error.
-//! - The size of answers, the number of redirects and the duration of requests are limited. Only the wait
+//! - The size of responses, the number of redirects and the duration of requests are limited. Only the wait
 //!   for other members has no limit, because they may start much later. The log says which members are
 //!   missing.
 //! - Temporary failures are retried, with increasing pauses ([`Sleeper`]). Other failures end with a
@@ -58,7 +58,7 @@ pub use etcd_tls::{Options as TlsOptions, Pair, Tls};
 
 pub use entry::DiscoveredCluster;
 pub use error::DiscoveryError;
-pub use sleeper::{RealPauses, Sleeper};
+pub use sleeper::{Sleeper, TokioSleeper};
 #[cfg(feature = "v2")]
 pub use v2::{V2Options, join_v2};
 #[cfg(feature = "v3")]

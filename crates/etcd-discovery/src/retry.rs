@@ -16,7 +16,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(256);
 pub(crate) enum Failure {
     /// It may disappear after some time. Contains the reason.
     Temporary(String),
-    /// There was no answer in time.
+    /// There was no response in time.
     #[cfg_attr(not(feature = "v2"), allow(dead_code, reason = "v3 retries it like other failures"))]
     Timeout,
     /// A retry would not help.
@@ -53,15 +53,15 @@ impl Phase {
 
 /// Pauses of 2, 4, 8 … 256 s between attempts. They start again at 2 s after a success.
 pub(crate) struct Retry {
-    pauses: Arc<dyn Sleeper>,
+    sleeper: Arc<dyn Sleeper>,
     /// The address of the service, for the log.
     address: String,
     next: Duration,
 }
 
 impl Retry {
-    pub(crate) fn new(pauses: Arc<dyn Sleeper>, address: String) -> Self {
-        Self { pauses, address, next: FIRST_PAUSE }
+    pub(crate) fn new(sleeper: Arc<dyn Sleeper>, address: String) -> Self {
+        Self { sleeper, address, next: FIRST_PAUSE }
     }
 
     pub(crate) const fn succeeded(&mut self) {
@@ -86,13 +86,13 @@ impl Retry {
         warn!(url, error = reason, "failed to get from discovery server");
         let what = phase.words();
         warn!(url, reason = what, backoff, "{what}: error connecting to {url}, retrying in {backoff}");
-        self.pauses.pause(self.next).await;
+        self.sleeper.sleep(self.next).await;
         self.next = (self.next * 2).min(MAX_PAUSE);
         Ok(())
     }
 
-    /// A short pause without a failure: the service answers although nothing has changed.
+    /// A short pause without a failure: the service responds although nothing has changed.
     pub(crate) async fn short_pause(&self) {
-        self.pauses.pause(Duration::from_secs(1)).await;
+        self.sleeper.sleep(Duration::from_secs(1)).await;
     }
 }

@@ -7,15 +7,15 @@ use std::time::Duration;
 /// Waits between two attempts.
 pub trait Sleeper: fmt::Debug + Send + Sync {
     /// Returns a future that completes after `length`.
-    fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>>;
+    fn sleep(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>>;
 }
 
-/// Real pauses, for production.
+/// Sleeps with the timer of tokio.
 #[derive(Debug, Clone, Copy)]
-pub struct RealPauses;
+pub struct TokioSleeper;
 
-impl Sleeper for RealPauses {
-    fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+impl Sleeper for TokioSleeper {
+    fn sleep(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         Box::pin(tokio::time::sleep(length))
     }
 }

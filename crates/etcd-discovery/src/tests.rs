@@ -16,7 +16,7 @@ use crate::{DiscoveryError, Sleeper};
 struct NoSleep(Mutex<Vec<u64>>);
 
 impl Sleeper for NoSleep {
-    fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    fn sleep(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         self.0.lock().unwrap().push(length.as_secs());
         Box::pin(std::future::ready(()))
     }
@@ -31,7 +31,7 @@ struct Table {
     /// Failures of the next requests.
     failures: Vec<Failure>,
     /// Failures of the next attempts to register.
-    refusals: Vec<Failure>,
+    register_failures: Vec<Failure>,
     clock: u64,
 }
 
@@ -66,7 +66,7 @@ impl Registry for Table {
     }
 
     async fn register(&mut self, local: &Local) -> Result<(), Failure> {
-        if let Some(failure) = self.refusals.pop() {
+        if let Some(failure) = self.register_failures.pop() {
             return Err(failure);
         }
         self.put(&local.id.to_string(), &local.value);
@@ -137,7 +137,7 @@ async fn pauses_increase_to_a_maximum_and_restart_after_a_success() {
     let mut table = Table {
         size: "1",
         failures: passing(9).collect(),
-        refusals: passing(2).collect(),
+        register_failures: passing(2).collect(),
         ..Table::default()
     };
     let (found, pauses) = run(&mut table).await;
@@ -149,7 +149,7 @@ async fn pauses_increase_to_a_maximum_and_restart_after_a_success() {
 async fn a_timeout_is_final_only_before_the_member_is_registered() {
     let mut table = Table { size: "1", failures: vec![Failure::Timeout], ..Table::default() };
     assert_eq!(run(&mut table).await.0, Err(DiscoveryError::Timeout));
-    let mut table = Table { size: "1", refusals: vec![Failure::Timeout], ..Table::default() };
+    let mut table = Table { size: "1", register_failures: vec![Failure::Timeout], ..Table::default() };
     assert_eq!(run(&mut table).await.0.unwrap().members.len(), 1);
 }
 

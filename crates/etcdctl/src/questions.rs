@@ -14,7 +14,7 @@ const CTRL_C: u8 = 3;
 pub(crate) fn ask_secret(question: &str) -> Result<String, Failure> {
     screen::print(question.as_bytes())?;
     let hidden = Hidden::begin();
-    let mut response = Vec::new();
+    let mut typed = Vec::new();
     let mut is_interrupted = false;
     for byte in io::stdin().lock().bytes() {
         match byte.map_err(|error| Failure::new(Code::Error, error))? {
@@ -23,7 +23,7 @@ pub(crate) fn ask_secret(question: &str) -> Result<String, Failure> {
                 is_interrupted = true;
                 break;
             }
-            byte => response.push(byte),
+            byte => typed.push(byte),
         }
     }
     drop(hidden);
@@ -31,7 +31,7 @@ pub(crate) fn ask_secret(question: &str) -> Result<String, Failure> {
     if is_interrupted {
         return Err(Failure::silent(INTERRUPTED));
     }
-    String::from_utf8(response).map_err(|error| Failure::new(Code::Error, error))
+    String::from_utf8(typed).map_err(|error| Failure::new(Code::Error, error))
 }
 
 /// Reads a line of standard input, without the line break.

@@ -30,7 +30,7 @@ pub(super) struct Http {
     request_timeout: Duration,
 }
 
-/// An answer with any status below 500.
+/// A response with any status below 500.
 #[derive(Debug)]
 pub(super) struct Reply {
     pub(super) status: StatusCode,
@@ -61,10 +61,8 @@ impl Http {
         base.set_fragment(None);
         let path = base.path().trim_end_matches('/').to_owned();
         base.set_path(&path);
-        let client = client(options, base.scheme() == "https").map_err(|error| match error {
-            ClientError::Proxy(reason) => DiscoveryError::InvalidProxy { reason },
-            ClientError::Other(reason) => invalid(reason),
-        })?;
+        let proxy = options.proxy.as_deref().map(proxy).transpose()?;
+        let client = client(options, base.scheme() == "https", proxy).map_err(invalid)?;
         Ok(Self { client, base, request_timeout: options.request_timeout })
     }
 
@@ -154,15 +152,10 @@ impl Resolve for Names {
     }
 }
 
-enum ClientError {
-    Proxy(String),
-    Other(String),
-}
-
-fn client(options: &V2Options, is_https: bool) -> Result<Client, ClientError> {
+fn client(options: &V2Options, is_https: bool, proxy: Option<Proxy>) -> Result<Client, String> {
     let tls = match options.tls.clone().map_or_else(Tls::system, Ok).and_then(|tls| tls.client_config()) {
         Ok(tls) => rustls::ClientConfig::clone(&tls),
-        Err(error) if is_https => return Err(ClientError::Other(error.to_string())),
+        Err(error) if is_https => return Err(error.to_string()),
         // A system without trusted certificates can still use `http`.
         Err(_) => empty_tls_config()?,
     };
@@ -173,20 +166,25 @@ fn client(options: &V2Options, is_https: bool) -> Result<Client, ClientError> {
         // etcd 3.5 only uses --discovery-proxy here, and not the proxy of the environment.
         .no_proxy()
         .user_agent(concat!("etcd-discovery/", env!("CARGO_PKG_VERSION")));
-    if let Some(proxy) = &options.proxy {
-        let address = if proxy.starts_with("http") { proxy.to_owned() } else { format!("http://{proxy}") };
-        Url::parse(&address).map_err(|error| ClientError::Proxy(error.to_string()))?;
-        builder = builder.proxy(Proxy::all(&address).map_err(|error| ClientError::Proxy(reason(&error)))?);
+    if let Some(proxy) = proxy {
+        builder = builder.proxy(proxy);
     }
-    builder.build().map_err(|error| ClientError::Other(reason(&error)))
+    builder.build().map_err(|error| reason(&error))
+}
+
+fn proxy(text: &str) -> Result<Proxy, DiscoveryError> {
+    let address = if text.starts_with("http") { text.to_owned() } else { format!("http://{text}") };
+    let url =
+        Url::parse(&address).map_err(|error| DiscoveryError::InvalidProxy { reason: error.to_string() })?;
+    Proxy::all(url).map_err(|error| DiscoveryError::InvalidProxy { reason: reason(&error) })
 }
 
 /// Returns a TLS configuration without trusted CAs. The HTTP client needs one even for `http` URLs.
-fn empty_tls_config() -> Result<rustls::ClientConfig, ClientError> {
+fn empty_tls_config() -> Result<rustls::ClientConfig, String> {
     let provider = std::sync::Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let builder = rustls::ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
-        .map_err(|error| ClientError::Other(error.to_string()))?;
+        .map_err(|error| error.to_string())?;
     Ok(builder.with_root_certificates(rustls::RootCertStore::empty()).with_no_client_auth())
 }
 

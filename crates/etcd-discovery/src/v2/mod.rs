@@ -45,18 +45,18 @@ pub async fn join_v2(
     let local = Local::new(name, peer_urls, &options.url)?;
     let http = Http::new(options)?;
     let mut registry = V2 { http, wait_timeout: options.wait_timeout, may_be_registered: false };
-    join(&mut registry, &options.url, &local, &options.pauses).await
+    join(&mut registry, &options.url, &local, &options.sleeper).await
 }
 
 struct V2 {
     http: Http,
     wait_timeout: Duration,
-    /// Whether an attempt to register failed without an answer. It may have succeeded.
+    /// Whether an attempt to register failed without a response. It may have succeeded.
     may_be_registered: bool,
 }
 
 impl Registry for V2 {
-    /// The index of the last change that an answer contains.
+    /// The index of the last change that a response contains.
     type Position = u64;
 
     fn address(&self) -> String {
@@ -105,7 +105,7 @@ impl Registry for V2 {
             // Nothing has changed for a while; the caller checks that.
             Err(Failure::Timeout) => Ok(()),
             Err(failure) => Err(failure),
-            // A service may end a wait with an empty answer.
+            // A service may end a wait with an empty response.
             Ok(reply) if reply.body.is_empty() => Ok(()),
             Ok(reply) => match parse_reply(&reply)? {
                 Err(error) if error.code == INDEX_CLEARED || error.code == WATCHER_CLEARED => Ok(()),
@@ -133,7 +133,7 @@ impl V2 {
     }
 }
 
-/// Returns the size of the cluster from an answer.
+/// Returns the size of the cluster from a response.
 fn size_in(reply: &Reply, url: impl FnOnce() -> String) -> Result<usize, Failure> {
     match parse_reply(reply)? {
         Ok(response) => Ok(parse_size(response.node.value.as_deref().unwrap_or_default())?),
@@ -145,7 +145,7 @@ fn size_in(reply: &Reply, url: impl FnOnce() -> String) -> Result<usize, Failure
     }
 }
 
-/// Returns the members, and the index of the last change that the answer contains.
+/// Returns the members, and the index of the last change that the response contains.
 fn entries_in(reply: &Reply) -> Result<(Vec<Entry>, u64), Failure> {
     let response = parse_reply(reply)?.map_err(|error| refused(&error))?;
     let mut ids = BTreeSet::new();
@@ -167,7 +167,7 @@ fn entries_in(reply: &Reply) -> Result<(Vec<Entry>, u64), Failure> {
     Ok((entries, reply.index.unwrap_or(last)))
 }
 
-/// Parses an answer both as size and as members; see [`crate::fuzz`].
+/// Parses a response both as size and as members; see [`crate::fuzz`].
 #[cfg(feature = "v3")]
 pub(crate) fn fuzz_response(
     status: u16,
@@ -183,7 +183,7 @@ fn refused(error: &KeysError) -> Failure {
     DiscoveryError::Refused { message: shorten(&error.to_string()) }.into()
 }
 
-/// Parses an answer: the requested node, or the service's own error.
+/// Parses a response: the requested node, or the service's own error.
 fn parse_reply(reply: &Reply) -> Result<Result<KeysResponse, KeysError>, Failure> {
     let bad = |reason: String| Failure::Permanent(DiscoveryError::BadEndpoint { reason });
     if reply.status.is_success() {

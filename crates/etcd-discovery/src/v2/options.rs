@@ -7,7 +7,7 @@ use std::time::Duration;
 use etcd_tls::Tls;
 
 use super::http::without_password;
-use crate::sleeper::{RealPauses, Sleeper};
+use crate::sleeper::{Sleeper, TokioSleeper};
 
 /// Options of a v2 discovery service.
 #[derive(Clone)]
@@ -25,7 +25,7 @@ pub struct V2Options {
     /// Maximum duration of one wait for changes. After that, the members are read again. etcd: unlimited.
     pub wait_timeout: Duration,
     /// Waits between attempts.
-    pub pauses: Arc<dyn Sleeper>,
+    pub sleeper: Arc<dyn Sleeper>,
 }
 
 impl V2Options {
@@ -37,7 +37,7 @@ impl V2Options {
             tls: None,
             request_timeout: Duration::from_secs(5),
             wait_timeout: Duration::from_secs(60),
-            pauses: Arc::new(RealPauses),
+            sleeper: Arc::new(TokioSleeper),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Deserialize;
 
-/// A successful answer.
+/// A successful response.
 #[derive(Debug, Deserialize)]
 pub(super) struct KeysResponse {
     pub(super) node: Node,

@@ -42,7 +42,7 @@ pub async fn join_v3(
     let service = Service::new(options)?;
     let keys = Keys { prefix: format!("/_etcd/registry/{}/", options.token) };
     let mut registry = V3 { service, keys, wait_timeout: options.wait_timeout };
-    join(&mut registry, &options.token, &local, &options.pauses).await
+    join(&mut registry, &options.token, &local, &options.sleeper).await
 }
 
 /// The keys of a token.
@@ -73,7 +73,7 @@ struct V3 {
 }
 
 impl Registry for V3 {
-    /// The revision of an answer.
+    /// The revision of a response.
     type Position = i64;
 
     fn address(&self) -> String {
@@ -131,7 +131,7 @@ fn entries_in(response: &RangeResponse, members: &str) -> Vec<Entry> {
     entries
 }
 
-/// Parses an answer for the token `t` both as size and as members; see [`crate::fuzz`].
+/// Parses a response for the token `t` both as size and as members; see [`crate::fuzz`].
 #[cfg(feature = "v2")]
 pub(crate) fn fuzz_response(response: &RangeResponse) -> (Result<usize, Failure>, Vec<Entry>) {
     let keys = Keys { prefix: "/_etcd/registry/t/".to_owned() };

@@ -6,7 +6,7 @@ use std::time::Duration;
 use etcd_clientv3::User;
 use etcd_tls::Tls;
 
-use crate::sleeper::{RealPauses, Sleeper};
+use crate::sleeper::{Sleeper, TokioSleeper};
 
 /// Options of a v3 discovery service, which is an etcd cluster.
 #[derive(Debug, Clone)]
@@ -28,12 +28,12 @@ pub struct V3Options {
     /// `--discovery-keepalive-time`: time between two pings. At least 10 s are used, as in gRPC: servers
     /// close the connection if a client pings more often.
     pub keepalive_time: Duration,
-    /// `--discovery-keepalive-timeout`: maximum time for the answer to a ping.
+    /// `--discovery-keepalive-timeout`: maximum time for the response to a ping.
     pub keepalive_timeout: Duration,
     /// Maximum duration of one wait for changes. After that, the members are read again. etcd: unlimited.
     pub wait_timeout: Duration,
     /// Waits between attempts.
-    pub pauses: Arc<dyn Sleeper>,
+    pub sleeper: Arc<dyn Sleeper>,
 }
 
 impl V3Options {
@@ -49,7 +49,7 @@ impl V3Options {
             keepalive_time: Duration::from_secs(2),
             keepalive_timeout: Duration::from_secs(6),
             wait_timeout: Duration::from_secs(60),
-            pauses: Arc::new(RealPauses),
+            sleeper: Arc::new(TokioSleeper),
         }
     }
 }

@@ -46,7 +46,7 @@ async fn errors_for_a_while() {
     });
     let pauses = Arc::new(NoSleep::default());
     let mut options = without_pauses(&keys.serve().await);
-    options.pauses = pauses.clone();
+    options.sleeper = pauses.clone();
     assert_eq!(join(&options, 0).await.unwrap().members.len(), 1);
     assert_eq!(*pauses.0.lock().unwrap(), [2, 4, 8, 16, 32]);
 }
@@ -60,7 +60,7 @@ async fn a_service_that_starts_late() {
     #[derive(Debug)]
     struct Late(std::net::SocketAddr, Mutex<Vec<u64>>);
     impl etcd_discovery::Sleeper for Late {
-        fn pause(&self, length: std::time::Duration) -> std::pin::Pin<Box<dyn Future<Output = ()> + Send>> {
+        fn sleep(&self, length: std::time::Duration) -> std::pin::Pin<Box<dyn Future<Output = ()> + Send>> {
             let mut pauses = self.1.lock().unwrap();
             pauses.push(length.as_secs());
             let (address, is_time) = (self.0, pauses.len() == 3);
@@ -73,7 +73,7 @@ async fn a_service_that_starts_late() {
     }
     let late = Arc::new(Late(address, Mutex::default()));
     let mut options = without_pauses(&url(address));
-    options.pauses = late.clone();
+    options.sleeper = late.clone();
     join(&options, 0).await.unwrap();
     assert_eq!(*late.1.lock().unwrap(), [2, 4, 8]);
 }
@@ -97,7 +97,7 @@ async fn raw(response: &'static [u8], repeat: bool) -> String {
 }
 
 #[tokio::test]
-async fn a_service_that_does_not_answer() {
+async fn a_service_that_does_not_respond() {
     for response in ["", "HTTP/1.1 200 OK\r\n", "HTTP/1.1 200 OK\r\ncontent-length: 1000\r\n\r\n{"] {
         let url = raw(response.as_bytes(), false).await;
         assert_eq!(
@@ -134,7 +134,7 @@ async fn endless_headers() {
         &raw(b"HTTP/1.1 200 OK\r\nx: xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx\r\n", true).await,
     );
     let pauses = Arc::new(NoSleep::default());
-    options.pauses = pauses.clone();
+    options.sleeper = pauses.clone();
     let joined = tokio::spawn(async move { join(&options, 0).await });
     while pauses.0.lock().unwrap().is_empty() && !joined.is_finished() {
         tokio::task::yield_now().await;
@@ -212,14 +212,14 @@ async fn invalid_members() {
 }
 
 #[tokio::test]
-async fn a_duplicate_id_and_a_lost_answer() {
+async fn a_duplicate_id_and_a_lost_response() {
     let keys = Keys::new("2");
     let url = keys.serve().await;
     let id = etcd_membership::MemberId::derive(&["http://10.0.0.10:2380".into()], &url, None).to_string();
     keys.put(&id, "infra0=http://10.0.0.10:2380");
     assert_eq!(join(&without_pauses(&url), 0).await, Err(DiscoveryError::DuplicateId { id: id.clone() }));
 
-    // The service receives the first attempt, but its answer is lost. The second attempt then finds its own
+    // The service receives the first attempt, but its response is lost. The second attempt then finds its own
     // registration.
     for (registered, joins) in
         [("infra0=http://10.0.0.10:2380", true), ("infra9=http://10.0.9.9:2380", false)]
@@ -259,7 +259,7 @@ async fn waits_that_end_at_once() {
     });
     // The redirect loses the query, so a wait becomes a normal read and ends at once.
     let mut options = without_pauses(&front.serve().await);
-    options.pauses = pauses.clone();
+    options.sleeper = pauses.clone();
     assert_eq!(join(&options, 0).await.unwrap().members.len(), 2);
     let pauses = pauses.0.lock().unwrap().clone();
     assert!(pauses.len() > 5 && pauses.iter().all(|pause| *pause == 1), "{pauses:?}");

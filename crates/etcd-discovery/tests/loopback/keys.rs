@@ -14,7 +14,7 @@ use etcd_discovery::{DiscoveredCluster, DiscoveryError, Sleeper, V2Options, join
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 
-/// Intercepts a request before the service handles it. `Some` is the answer.
+/// Intercepts a request before the service handles it. `Some` is the response.
 pub(crate) type Interceptor = dyn Fn(&Method, &str) -> Option<Response> + Send + Sync;
 
 /// The keys of one token.
@@ -146,11 +146,11 @@ pub(crate) fn member(n: usize) -> (String, etcd_membership::Urls) {
 pub(crate) fn without_pauses(url: &str) -> V2Options {
     let mut options = V2Options::new(url);
     options.request_timeout = Duration::from_secs(60);
-    options.pauses = Arc::new(NoSleep::default());
+    options.sleeper = Arc::new(NoSleep::default());
     options
 }
 
-/// Returns options with a short timeout, for services that do not answer.
+/// Returns options with a short timeout, for services that do not respond.
 pub(crate) fn with_short_timeout(url: &str) -> V2Options {
     let mut options = without_pauses(url);
     options.request_timeout = Duration::from_millis(500);
@@ -167,7 +167,7 @@ pub(crate) async fn join(options: &V2Options, n: usize) -> Result<DiscoveredClus
 pub(crate) struct NoSleep(pub(crate) Mutex<Vec<u64>>);
 
 impl Sleeper for NoSleep {
-    fn pause(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    fn sleep(&self, length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         self.0.lock().unwrap().push(length.as_secs());
         Box::pin(tokio::task::yield_now())
     }

@@ -138,7 +138,7 @@ async fn fifty_members_register_for_a_cluster_of_five() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn v3_keys_and_answers() {
+async fn v3_keys_and_responses() {
     let Some(go) = Go::start() else { return };
     go.token("ready", "1").await;
     let join = async |options: V3Options, n: usize| {
@@ -177,7 +177,7 @@ async fn v3_keys_and_answers() {
 async fn v3_without_a_service() {
     let mut options = V3Options::new("t", ["127.0.0.1:1", "http://[::1]:1"]);
     let pauses = Arc::new(NoSleep::default());
-    options.pauses = pauses.clone();
+    options.sleeper = pauses.clone();
     let joined = tokio::spawn(async move {
         let (name, urls) = member(0);
         join_v3(&options, &name, &urls).await

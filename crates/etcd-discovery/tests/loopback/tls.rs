@@ -80,7 +80,9 @@ impl Https {
         let listener = Listener(listener, TlsAcceptor::from(Arc::new(config)));
         tokio::spawn(async move { axum::serve(listener, router).await });
         let ((certificate, key), files) = (issue("client"), tempfile::tempdir().unwrap());
-        for (name, pem) in [("ca", authority.pem()), ("cert", certificate.pem()), ("key", key.serialize_pem())] {
+        for (name, pem) in
+            [("ca", authority.pem()), ("cert", certificate.pem()), ("key", key.serialize_pem())]
+        {
             std::fs::write(files.path().join(name), pem).unwrap();
         }
         Self { url, files }
@@ -111,7 +113,7 @@ async fn certificates_that_are_not_trusted() {
         let trusts = if stranger { Https::start(false).await } else { https };
         options.tls = Some(trusts.client(false));
         let pauses = Arc::new(NoSleep::default());
-        options.pauses = pauses.clone();
+        options.sleeper = pauses.clone();
         let joined = tokio::spawn(async move { join(&options, 0).await });
         while pauses.0.lock().unwrap().len() < 3 {
             assert!(!joined.is_finished());
@@ -127,7 +129,7 @@ async fn https_trusts_the_system_by_default() {
     const URL: &str = "ETCD_TEST_DISCOVERY_URL";
     if let Ok(url) = std::env::var(URL) {
         let mut options = V2Options::new(&url);
-        (options.request_timeout, options.pauses) = (Duration::from_secs(60), Arc::new(NoRetry));
+        (options.request_timeout, options.sleeper) = (Duration::from_secs(60), Arc::new(NoRetry));
         return assert_eq!(join(&options, 0).await.unwrap().members.len(), 1);
     }
     let https = Https::start(false).await;
@@ -142,7 +144,7 @@ async fn https_trusts_the_system_by_default() {
 struct NoRetry;
 
 impl Sleeper for NoRetry {
-    fn pause(&self, _length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
+    fn sleep(&self, _length: Duration) -> Pin<Box<dyn Future<Output = ()> + Send>> {
         panic!("a request has failed")
     }
 }

@@ -13,7 +13,7 @@ const OTHERS: [&str; 3] = ["ETCDCTL_API", "ETCDCTL_WATCH_KEY", "ETCDCTL_WATCH_RA
 /// `--cluster` of `endpoint`.
 pub(super) fn apply(command: Command, environment: &[(String, String)]) -> Result<Command, CommandLineError> {
     if value_of(environment, "ETCDCTL_API").is_some_and(|version| version != "3") {
-        return Err(CommandLineError::error("ETCDCTL_API must be 3 or unset: the v2 API is not supported"));
+        return Err(CommandLineError::invalid("ETCDCTL_API must be 3 or unset: the v2 API is not supported"));
     }
     Ok(with_defaults(command, environment))
 }
@@ -57,7 +57,7 @@ pub(super) fn check_conflicts(
         let is_given =
             |option: &&str| matches.value_source(&option.replace('-', "_")) == Some(ValueSource::CommandLine);
         if option.is_some_and(is_given) {
-            return Err(CommandLineError::error(format!(
+            return Err(CommandLineError::invalid(format!(
                 "conflicting environment variable {name} is shadowed by corresponding command-line flag (either unset \
                  environment variable or disable flag)"
             )));

@@ -62,7 +62,7 @@ pub(super) async fn run(context: &Context, _arguments: Arguments) -> Result<(), 
         match format {
             Format::Json => format!("{}\n", Json::list(findings.iter().map(Finding::json))),
             _ if findings.is_empty() => {
-                format!("There are no problems. Responding members: {}\n", facts.answering())
+                format!("There are no problems. Responding members: {}\n", facts.responding())
             }
             _ => findings.iter().map(Finding::words).collect(),
         }

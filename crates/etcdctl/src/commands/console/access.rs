@@ -111,9 +111,9 @@ mod tests {
     }
 
     #[test]
-    fn only_the_page_itself_is_answered() {
+    fn only_the_page_itself_is_served() {
         let access = Access::new(4000);
-        for (host, origin, is_answered) in [
+        for (host, origin, is_served) in [
             ("127.0.0.1:4000", None, true),
             ("localhost:4000", None, true),
             ("127.0.0.1:4000", Some("http://127.0.0.1:4000"), true),
@@ -132,7 +132,7 @@ mod tests {
         ] {
             let mut all = vec![("host", host)];
             all.extend(origin.map(|origin| ("origin", origin)));
-            assert_eq!(access.check_site(&headers(&all)).is_ok(), is_answered, "{host} {origin:?}");
+            assert_eq!(access.check_site(&headers(&all)).is_ok(), is_served, "{host} {origin:?}");
         }
         assert!(access.check_site(&HeaderMap::new()).is_err());
         assert!(Access::new(80).check_site(&headers(&[("host", "localhost")])).is_ok());

@@ -13,7 +13,7 @@ use crate::metrics::{Histogram, LOG_SYNC, sum};
 const REQUESTS: &str = "etcd_server_request_duration_seconds";
 
 /// The number of completed calls.
-const ANSWERED: &str = "grpc_server_handled_total";
+const HANDLED: &str = "grpc_server_handled_total";
 
 #[derive(Debug, Serialize)]
 pub(super) struct Overview {
@@ -87,7 +87,7 @@ struct Counted {
     at: Instant,
     log_syncs: Histogram,
     requests: Histogram,
-    answered: f64,
+    handled: f64,
 }
 
 impl Observer {
@@ -158,14 +158,14 @@ impl Observer {
             at: Instant::now(),
             log_syncs: Histogram::read(page, LOG_SYNC),
             requests: Histogram::read(page, REQUESTS),
-            answered: sum(page, ANSWERED).unwrap_or_default(),
+            handled: sum(page, HANDLED).unwrap_or_default(),
         };
         let slowest = |now: &Histogram, last: &Histogram| Some(now.since(last).quantile(0.99)? * 1000.0);
         let row = match self.last.get(&row.endpoint) {
             Some(last) => Row {
                 log_sync: slowest(&now.log_syncs, &last.log_syncs),
                 request: slowest(&now.requests, &last.requests),
-                rate: Some((now.answered - last.answered).max(0.0) / last.at.elapsed().as_secs_f64()),
+                rate: Some((now.handled - last.handled).max(0.0) / last.at.elapsed().as_secs_f64()),
                 ..row
             },
             None => row,

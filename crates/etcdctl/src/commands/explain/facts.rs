@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime};
 
-use etcd_net::Endpoint;
-use etcd_clientv3::{CallError, Client, calls};
 use etcd_cli::Failure;
+use etcd_clientv3::{CallError, Client, calls};
+use etcd_net::Endpoint;
 use etcd_proto::etcdserverpb::{
     AlarmMember, AlarmRequest, HashKvRequest, HashKvResponse, Member, MemberListRequest, RangeRequest,
     StatusRequest, StatusResponse,
@@ -51,7 +51,7 @@ pub(crate) struct Asked {
 
 impl Facts {
     /// Returns the number of members that respond.
-    pub(super) fn answering(&self) -> usize {
+    pub(super) fn responding(&self) -> usize {
         let mut ids: Vec<u64> = self.responses().map(|(_, status)| member_id(status)).collect();
         ids.sort_unstable();
         ids.dedup();

@@ -91,7 +91,7 @@ fn quorum(facts: &Facts, findings: &mut Vec<Finding>) {
         _ => format!(
             "accepts no writes ({reason}): it needs {} of its {voters} members, and {} can be reached",
             voters / 2 + 1,
-            facts.answering()
+            facts.responding()
         ),
     };
     let fix = "start the members that do not respond; if most of them are lost permanently, restore a \
@@ -146,9 +146,9 @@ fn unreachable(facts: &Facts, findings: &mut Vec<Finding>) {
         if asked.is_refused || member.is_some_and(advertises_localhost) {
             continue;
         }
-        let answers_elsewhere =
+        let responds_elsewhere =
             asked.advertised_by.filter(|id| facts.responses().any(|(_, status)| member_id(status) == *id));
-        findings.push(match (answers_elsewhere, asked.advertised_by) {
+        findings.push(match (responds_elsewhere, asked.advertised_by) {
             (Some(id), _) => finding(
                 Warning,
                 facts.name(id),

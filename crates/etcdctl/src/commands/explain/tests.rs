@@ -69,7 +69,7 @@ fn check(change: impl FnOnce(&mut Facts), severity: Severity, words: &str) {
 #[test]
 fn a_healthy_cluster_has_no_problem() {
     assert_eq!(find_problems(&healthy()), []);
-    assert_eq!(healthy().answering(), 3);
+    assert_eq!(healthy().responding(), 3);
 }
 
 #[test]

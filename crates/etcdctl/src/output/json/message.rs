@@ -21,7 +21,7 @@ pub(super) fn decode(path: &str, response: Vec<u8>) -> Json {
     object(method.response, response)
 }
 
-/// The fields of an answer's header.
+/// The fields of a response's header.
 pub(super) fn header(header: Option<&ResponseHeader>) -> Vec<(&'static str, Json)> {
     match header.map(|header| object(part("header"), header.encode_to_vec())) {
         Some(Json::Object(fields)) => fields,
