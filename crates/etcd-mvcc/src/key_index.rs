@@ -70,13 +70,22 @@ impl KeyIndex {
     /// Adds a tombstone at `revision`, which must be higher than all others. Returns `false` if the key does
     /// not exist.
     pub(crate) fn tombstone(&mut self, revision: Revision) -> bool {
-        if self.latest().is_none() {
+        if !self.is_live() {
             return false;
         }
         let history = self.make_history();
         history.changes.push(Change::new(revision, true));
         history.start = history.changes.len();
         true
+    }
+
+    /// Adds a version or a tombstone, whose revision must be higher than all others.
+    pub(crate) fn add(&mut self, change: Change) {
+        if change.tombstone {
+            self.tombstone(change.revision());
+        } else {
+            self.put(change.revision());
+        }
     }
 
     /// Removes the latest change. Returns whether no change is left.
@@ -89,15 +98,27 @@ impl KeyIndex {
         is_empty
     }
 
-    /// Returns the latest version, or `None` if the key is deleted.
-    pub(crate) fn latest(&self) -> Option<Version> {
+    /// Returns whether the key exists now.
+    pub(crate) fn is_live(&self) -> bool {
         match self {
-            Self::One { .. } => self.at(Revision::end_of(i64::MAX)),
-            Self::Many(history) => {
-                let last = history.changes.len() - 1;
-                (history.start <= last).then(|| history.version_at(last, history.start))
-            }
+            Self::One { .. } => true,
+            Self::Many(history) => history.start < history.changes.len(),
         }
+    }
+
+    /// Returns the oldest known revision since which the key has existed, or has not existed, without a break.
+    pub(crate) fn since(&self) -> i64 {
+        match self {
+            Self::One { main, .. } => *main,
+            // The beginning of the last generation, or its tombstone.
+            Self::Many(history) => history.changes[history.start.min(history.changes.len() - 1)].main,
+        }
+    }
+
+    /// Returns the latest version, or `None` if the key is deleted.
+    #[cfg(test)]
+    pub(crate) fn latest(&self) -> Option<Version> {
+        self.at(Revision::end_of(i64::MAX))
     }
 
     /// Returns the version at the revision `at`.

@@ -112,24 +112,24 @@ impl RangeReader {
             Span::Key(key) => Span::Key(key),
             Span::Range(_, end) => Span::Range(&first, end),
         };
-        let mut count = 0;
         let mut taken = from.shown;
         let mut progress = from.clone();
         let mut is_broken = false;
         // Filled while the index is locked. The rows are read without the lock.
         let chunk: RefCell<Vec<FoundKey>> = RefCell::new(Vec::with_capacity(CHUNK_KEYS));
-        self.store.inner().index.walk(
+        let count = self.store.inner().index.page(
             span,
-            |key, index| {
-                let Some(version) = index.at(self.at()) else { return };
-                count += 1;
-                if limit.is_none_or(|limit| taken < limit) {
+            self.at(),
+            |key, version| {
+                let has_room = limit.is_none_or(|limit| taken < limit);
+                if has_room {
                     taken += 1;
                     let key = if self.request.keys_only { key.into() } else { Box::default() };
                     chunk.borrow_mut().push(FoundKey::new(version, key));
                 }
+                has_room
             },
-            || {
+            |_| {
                 let flow = self.show(view, &chunk.borrow(), &mut progress, &mut visit)?;
                 chunk.borrow_mut().clear();
                 is_broken = flow.is_break();

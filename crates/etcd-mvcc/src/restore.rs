@@ -1,7 +1,6 @@
 //! Loads the index from the rows.
 
 use std::collections::HashMap;
-use std::collections::btree_map::Entry;
 use std::ops::{Bound, ControlFlow};
 
 use bytes::Bytes;
@@ -11,8 +10,7 @@ use etcd_storage::{Bucket, Storage};
 use tracing::info;
 
 use crate::OpenError;
-use crate::index::Tree;
-use crate::key_index::KeyIndex;
+use crate::index::{Loader, Tree};
 use crate::revision::{Change, Revision};
 
 /// The key of the latest requested compaction.
@@ -43,7 +41,7 @@ pub(crate) struct Restored {
 pub(crate) fn restore(storage: &Storage) -> Result<Restored, OpenError> {
     let finished = read_compaction(storage, FINISHED)?;
     let scheduled = read_compaction(storage, SCHEDULED)?;
-    let mut tree = Tree::new();
+    let mut loader = Loader::default();
     let mut leases = HashMap::new();
     let mut newest = 1;
     let mut bad = None;
@@ -55,7 +53,7 @@ pub(crate) fn restore(storage: &Storage) -> Result<Restored, OpenError> {
             Some((change, head)) if change.main <= MAX_REVISION && head.is_valid() => {
                 newest = newest.max(change.main);
                 track_lease(&mut leases, change, &head);
-                add(&mut tree, change, &head);
+                loader.add(head.key, change, head.created, head.version);
                 ControlFlow::Continue(())
             }
             _ => {
@@ -69,7 +67,8 @@ pub(crate) fn restore(storage: &Storage) -> Result<Restored, OpenError> {
     }
     // The latest row may have been a tombstone that was removed by a compaction.
     let current = newest.max(finished).max(scheduled);
-    info!(revision = current, compact_revision = finished, keys = tree.len(), "kvstore restored");
+    let tree = loader.finish();
+    info!(revision = current, compact_revision = finished, keys = tree.live(), "kvstore restored");
     Ok(Restored { tree, current, finished, scheduled, leases: leases.into_iter().collect() })
 }
 
@@ -84,18 +83,6 @@ fn read_compaction(storage: &Storage, name: &str) -> Result<i64, OpenError> {
         .filter(|change| change.main <= MAX_REVISION)
         .ok_or_else(|| OpenError::Row { bucket: Bucket::META.name(), key: name.as_bytes().to_vec() })?;
     Ok(change.main)
-}
-
-fn add(tree: &mut Tree, change: Change, head: &StoredPair<'_>) {
-    if let Some(index) = tree.get_mut(head.key) {
-        if change.tombstone {
-            index.tombstone(change.revision());
-        } else {
-            index.put(change.revision());
-        }
-    } else if let Entry::Vacant(entry) = tree.entry(head.key.into()) {
-        entry.insert(KeyIndex::new(change, head.created, head.version));
-    }
 }
 
 /// Updates the lease of a key. The rows are ordered by revision, so the last row of a key is the latest.

@@ -9,7 +9,7 @@ use etcd_proto::etcdserverpb::range_request::{SortOrder, SortTarget};
 use etcd_proto::mvccpb::KeyValue;
 
 use crate::index::{CHUNK_KEYS, Span};
-use crate::key_index::{KeyIndex, Version};
+use crate::key_index::Version;
 use crate::revision::Revision;
 use crate::view::View;
 use crate::{Budget, RangeError};
@@ -30,7 +30,7 @@ pub(crate) struct Selection {
 pub(crate) struct FoundKey {
     pub(crate) version: Version,
     /// The position in the order of keys.
-    position: i64,
+    position: usize,
     /// The key, if the response only contains keys. Otherwise, it is read from the row.
     pub(crate) key: Box<[u8]>,
 }
@@ -109,37 +109,35 @@ impl View<'_> {
         budget: &mut Budget<'_>,
     ) -> Result<Selection, RangeError> {
         // Filled while the index is locked, and truncated without the lock.
-        let selector = RefCell::new(Selector::new(request, at));
-        self.inner.index.walk(
+        let selector = RefCell::new(Selector::new(request));
+        let count = self.inner.index.page(
             Span::new(&request.key, &request.range_end),
-            |key, index| selector.borrow_mut().visit(key, index),
-            || {
-                let mut selector = selector.borrow_mut();
-                budget.count_keys(std::mem::take(&mut selector.visited))?;
-                selector.drop_excess();
+            at,
+            |key, version| selector.borrow_mut().take(key, version),
+            |visited| {
+                budget.count_keys(visited)?;
+                selector.borrow_mut().drop_excess();
                 Ok::<bool, RangeError>(true)
             },
         )?;
-        Ok(selector.into_inner().finish())
+        Ok(selector.into_inner().finish(count))
     }
 }
 
 struct Selector<'a> {
     request: &'a RangeRequest,
-    at: Revision,
     order: Order,
     /// The limit of the request, or 0 without a limit.
     limit: usize,
     /// The maximum number of keys to select, in the order of keys.
     kept: usize,
     found: Vec<FoundKey>,
+    /// The number of keys that have passed the filters.
     passed: usize,
-    count: i64,
-    visited: usize,
 }
 
 impl<'a> Selector<'a> {
-    fn new(request: &'a RangeRequest, at: Revision) -> Self {
+    fn new(request: &'a RangeRequest) -> Self {
         let order = Order::of(request);
         let limit = usize::try_from(request.limit).unwrap_or(0);
         // Without a sort order, etcd first applies the limit in the order of keys, keeps one extra key, and
@@ -149,21 +147,20 @@ impl<'a> Selector<'a> {
             1.. if order.is_by_key() || is_limited_first => limit.saturating_add(1),
             _ => usize::MAX,
         };
-        Self { request, at, order, limit, kept, found: Vec::new(), passed: 0, count: 0, visited: 0 }
+        Self { request, order, limit, kept, found: Vec::new(), passed: 0 }
     }
 
-    fn visit(&mut self, key: &[u8], index: &KeyIndex) {
-        self.visited += 1;
-        let Some(version) = index.at(self.at) else { return };
-        self.count += 1;
-        if self.request.count_only || !passes(&version, self.request) {
-            return;
+    /// Returns whether further keys can be part of the response.
+    fn take(&mut self, key: &[u8], version: Version) -> bool {
+        if self.request.count_only {
+            return false;
         }
-        self.passed += 1;
-        if self.found.len() < self.kept {
+        if passes(&version, self.request) {
+            self.passed += 1;
             let key = if self.request.keys_only { key.into() } else { Box::default() };
-            self.found.push(FoundKey { version, position: self.count, key });
+            self.found.push(FoundKey { version, position: self.passed, key });
         }
+        self.found.len() < self.kept
     }
 
     /// Removes keys beyond the limit early, so that a sorted range needs little memory.
@@ -184,12 +181,12 @@ impl<'a> Selector<'a> {
         }
     }
 
-    fn finish(mut self) -> Selection {
+    fn finish(mut self, count: i64) -> Selection {
         if !self.order.is_by_value() {
             self.sort_and_cut();
         }
         let more = self.limit > 0 && self.passed > self.limit;
-        Selection { found: self.found, more, count: self.count }
+        Selection { found: self.found, more, count }
     }
 }
 

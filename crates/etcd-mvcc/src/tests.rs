@@ -6,6 +6,7 @@ mod history;
 mod key_index;
 mod lazy_response;
 mod model;
+mod pages;
 mod range;
 mod reader;
 mod txn;

@@ -130,10 +130,11 @@ fn counts_and_compares_need_a_budget_of_keys() {
     }
     filling.commit().unwrap();
     let wanted = || true;
-    let count = RangeRequest { count_only: true, ..range("", "\0") };
+    // A count visits the keys that were created after its revision.
+    let count = RangeRequest { count_only: true, revision: 1, ..range("", "\0") };
     let counted = |keys| fixture.store.range_within(&count, &mut Budget::new(keys, 0, &wanted));
     assert!(matches!(counted(2499), Err(RangeError::OverBudget)));
-    assert_eq!(counted(2500).unwrap().count, 2500);
+    assert_eq!(counted(2500).unwrap().count, 0);
 
     let decide = |target: CompareTarget, union, keys, most_bytes| {
         let compare = Compare {
