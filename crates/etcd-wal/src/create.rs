@@ -43,7 +43,7 @@ pub(crate) fn create(
     if !file.try_lock().at(&path)? {
         return Err(CreateError::Locked { path });
     }
-    file.zero_fill(0, options.segment_bytes).at(&path)?;
+    file.allocate(options.segment_bytes).at(&path)?;
     let mut encoder = Encoder::new(0);
     encoder.header(metadata, &HardState::default());
     encoder.snapshot(&walpb::Snapshot::default());

@@ -1,7 +1,7 @@
 //! Decodes records, and distinguishes torn writes from damage.
 //!
 //! After a crash, each 512-byte sector that was not synced holds either the new bytes or the old ones. The
-//! old ones are zeros, because segments are zero-filled. So there are two signs of a torn write: a *whole
+//! old ones are zeros, as in the whole unused part of a segment. So there are two signs of a torn write: a *whole
 //! sector of zeros* inside a record, or a file that ends inside a record. Everything else is damage: a length
 //! word with unexpected bits, a record that contradicts its length, a wrong checksum although no sector is
 //! missing. A length word itself cannot be torn: it has eight bytes and is aligned to eight bytes.

@@ -7,6 +7,7 @@ mod fs;
 
 use std::fmt::Debug;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
@@ -63,12 +64,6 @@ pub trait Disk: Debug + Send + Sync + 'static {
     /// # Errors
     /// Any I/O error.
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
-
-    /// Returns whether the next segment may be prepared on a helper thread. Deterministic disks return
-    /// `false`.
-    fn allows_helper_thread(&self) -> bool {
-        true
-    }
 }
 
 /// An open file. Dropping it releases its lock.
@@ -105,12 +100,20 @@ pub trait DiskFile: Debug + Send + 'static {
     /// Any I/O error.
     fn set_len(&self, length: u64) -> io::Result<()>;
 
-    /// Allocates the bytes from `from` to `to` and fills them with zeros, durably, so that later writes there
-    /// change no metadata.
+    /// Extends the file to at least `length` bytes, which read as zeros, and reserves their space without writing them.
     ///
     /// # Errors
     /// `StorageFull` when the disk is full.
-    fn zero_fill(&self, from: u64, to: u64) -> io::Result<()>;
+    fn allocate(&self, length: u64) -> io::Result<()>;
+
+    /// Writes zeros to `range`, and returns the time it took. After a sync, later writes there change no metadata.
+    ///
+    /// # Errors
+    /// Any I/O error; a part of the zeros may have been written.
+    fn write_zeros(&self, range: Range<u64>) -> io::Result<Duration>;
+
+    /// Tells the system that the content will not be read again, so that it can free its cache.
+    fn drop_cache(&self) {}
 
     /// Makes written bytes and the length durable (`fdatasync`), and returns the time it took.
     ///

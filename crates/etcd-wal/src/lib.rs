@@ -13,15 +13,16 @@
 //! frame   | length: u64, little-endian | record | zeros to a multiple of 8 |
 //! record  | type | CRC-32C of the data of all records so far | data |
 //! ```
-//! Every segment is filled with zeros before it is used, so that a sync has to write data only. A helper
-//! thread prepares the next segment. When a batch does not fit, the current segment is cut after its last
-//! record, and the next one is renamed into place once its header is durable.
+//! The space of a segment is reserved when it begins, and reads as zeros. While syncs are small, zeros are also
+//! written a step ahead of the records, so that most syncs have to write data only. Under load, each byte is written
+//! once. When a batch does not fit, the current segment is cut after its last record, and the next one is renamed into
+//! place once its header is durable.
 //!
 //! # Invariants
 //! - Records written with `sync` are found again after a crash, or opening fails: acknowledged data is
 //!   never dropped silently.
-//! - One call makes one write and at most one sync, however many rounds it appends. Beginning a new segment
-//!   adds its own.
+//! - One call makes one write and at most one sync, however many rounds it appends. A step of zeros adds a
+//!   write, and beginning a new segment adds writes and syncs.
 //! - A failed write or sync poisons the log: the content of the disk is unknown, so nothing is retried.
 //! - Data that could not be synced are never relied on. The next process either does not find them, or can sync them.
 //! - The log refuses records that it would report as damage when reading: entries are contiguous, committed
@@ -70,10 +71,10 @@ pub mod disk;
 mod dump;
 mod encode;
 mod error;
+mod fill;
 mod header;
 mod open;
 mod options;
-mod pipeline;
 mod read;
 mod release;
 mod repair;

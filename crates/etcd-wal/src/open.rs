@@ -9,7 +9,7 @@ use crate::error::At as _;
 use crate::read::{Scan, read, scan};
 use crate::replay::{Replay, Replayed};
 use crate::segment::{self, Segment, SegmentName};
-use crate::{Corruption, OpenError, Options, Recovered, Wal, pipeline, repair};
+use crate::{Corruption, OpenError, Options, Recovered, Wal, repair};
 
 pub(crate) fn open(
     disk: Arc<dyn Disk>,
@@ -20,7 +20,7 @@ pub(crate) fn open(
     let names = names(&*disk, dir)?;
     let segments = lock(&*disk, dir, &names)?;
     let (replayed, scan, tail) = replay(&segments, dir, at_or_before)?;
-    pipeline::clean(&*disk, dir)?;
+    segment::remove_temporary(&*disk, dir)?;
     let last = segments.last().ok_or_else(|| OpenError::NotFound { dir: dir.to_path_buf() })?;
     let repaired = repair::tail(&*disk, last, dir, &scan, &tail, &options)?;
     drop(tail);
@@ -80,6 +80,7 @@ fn replay(
 ) -> Result<(Replayed, Scan, Vec<u8>), OpenError> {
     let count = segments.len();
     let mut start = segments.iter().rposition(|segment| segment.name.index <= at_or_before).unwrap_or(0);
+    let mut step = 1;
     loop {
         let mut replay = Replay::new(at_or_before, segments[start].name.index);
         let (scan, tail) = replay_from(&segments[start..], dir, &mut replay)?;
@@ -94,8 +95,9 @@ fn replay(
         match replay.finish().map_err(damaged)? {
             Some(replayed) => return Ok((replayed, scan, tail)),
             None if start == 0 => return Err(OpenError::NoMark { dir: dir.to_path_buf(), at_or_before }),
-            // Go back twice as far each time, so that no segment is read often.
-            None => start = start.saturating_sub(count - start),
+            // The mark is usually in the segment before. Otherwise go back twice as far each time, so that no segment is
+            // read often.
+            None => (start, step) = (start.saturating_sub(step), 2 * step),
         }
     }
 }

@@ -11,7 +11,7 @@ use crate::read::Scan;
 use crate::segment::Segment;
 use crate::{Options, Repair};
 
-/// Makes the last segment end after its last complete record. The rest is filled with zeros up to the full
+/// Makes the last segment end after its last complete record. The rest holds zeros up to the full
 /// segment length, so that old bytes are never read as a record. If bytes are removed, the original content
 /// is kept as `<name>.broken`.
 ///
@@ -67,14 +67,13 @@ fn repair(
         warn!(path = %path.display(), offset = scan.end, bytes = stale, "repaired a torn write at the end of the log");
         repaired = Some(Repair { path: path.clone(), offset: scan.end });
     }
-    let length = bytes.len() as u64;
-    if length < options.segment_bytes {
-        last.file.zero_fill(length, options.segment_bytes).at(&path)?;
-    }
+    last.file.allocate(options.segment_bytes).at(&path)?;
     if !options.no_sync {
         last.file.sync_data().at(&path)?;
         disk.sync_dir(dir).at(dir)?;
     }
+    // Reading has cached the unused part in large pieces, and each append would have to visit a whole piece.
+    last.file.drop_cache();
     Ok(repaired)
 }
 

@@ -4,6 +4,10 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::disk::{Disk, DiskFile};
+use crate::error::{At as _, DiskError};
+
+/// The name of a new segment until its header is durable.
+pub(crate) const TEMPORARY: &str = "0.tmp";
 
 /// The name of a segment: `<seq>-<index>.wal`, both 16 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,6 +52,17 @@ pub(crate) fn list(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<SegmentName>> 
     let mut names: Vec<_> = disk.list(dir)?.iter().filter_map(|name| SegmentName::parse(name)).collect();
     names.sort_unstable();
     Ok(names)
+}
+
+/// Removes unfinished segments that a killed process left in `dir`. Go's etcd uses a second name for them.
+pub(crate) fn remove_temporary(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
+    for path in [TEMPORARY, "1.tmp"].map(|name| dir.join(name)) {
+        match disk.remove_file(&path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error).at(&path)?,
+            _ => {}
+        }
+    }
+    Ok(())
 }
 
 fn parse_hex(digits: &str) -> Option<u64> {

@@ -10,6 +10,7 @@ mod node;
 mod state;
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -44,7 +45,7 @@ impl SimDisk {
         self.lock().kill();
     }
 
-    /// Makes the `n`-th write or sync from now on fail with `fault`; `n` counts from 0.
+    /// Makes the `n`-th write, allocation or sync from now on fail with `fault`; `n` counts from 0.
     pub fn fail_at(&self, n: u64, fault: Fault) {
         self.lock().fail_at(n, fault);
     }
@@ -54,7 +55,7 @@ impl SimDisk {
         self.lock().heal();
     }
 
-    /// Returns the number of writes and syncs so far.
+    /// Returns the number of writes, allocations and syncs so far.
     pub fn operations(&self) -> u64 {
         self.lock().operations()
     }
@@ -62,6 +63,16 @@ impl SimDisk {
     /// Returns the number of file syncs so far.
     pub fn syncs(&self) -> u64 {
         self.lock().syncs()
+    }
+
+    /// Returns the number of bytes that were written to open files so far.
+    pub fn written_bytes(&self) -> u64 {
+        self.lock().written_bytes
+    }
+
+    /// Returns the number of bytes that were read from open files so far.
+    pub fn read_bytes(&self) -> u64 {
+        self.lock().read_bytes
     }
 
     /// Returns the content of a file.
@@ -123,10 +134,6 @@ impl Disk for SimDisk {
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
         self.lock().sync_dir(dir)
     }
-
-    fn allows_helper_thread(&self) -> bool {
-        false
-    }
 }
 
 #[derive(Debug)]
@@ -152,13 +159,12 @@ impl DiskFile for SimFile {
         self.disk.lock().set_len(self.access, length)
     }
 
-    fn zero_fill(&self, from: u64, to: u64) -> io::Result<()> {
-        let mut state = self.disk.lock();
-        if state.len(self.access)? < to {
-            state.set_len(self.access, to)?;
-        }
-        state.zero(self.access, from, to)?;
-        state.sync_data(self.access)
+    fn allocate(&self, length: u64) -> io::Result<()> {
+        self.disk.lock().allocate(self.access, length)
+    }
+
+    fn write_zeros(&self, range: Range<u64>) -> io::Result<Duration> {
+        self.write_at(&vec![0; (range.end - range.start) as usize], range.start)
     }
 
     fn sync_data(&self) -> io::Result<Duration> {

@@ -12,7 +12,7 @@ use crate::cursor::Cursor;
 use crate::disk::Disk;
 use crate::encode::{Encoder, FRAME_OVERHEAD};
 use crate::error::DiskError;
-use crate::pipeline::Pipeline;
+use crate::fill::Fill;
 use crate::segment::Segment;
 use crate::{AppendError, Corruption, CreateError, Metadata, OpenError, Options, Recovered, create, open};
 
@@ -37,7 +37,7 @@ pub struct Wal {
     pub(crate) durable_commit: u64,
     /// Indexes of the marks, oldest first.
     pub(crate) marks: Vec<u64>,
-    pub(crate) next: Pipeline,
+    pub(crate) fill: Fill,
     /// Whether there are writes that are not synced.
     pub(crate) dirty: bool,
     /// End of the synced records in the last segment.
@@ -58,9 +58,9 @@ pub struct Round<'a> {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Written {
-    /// Bytes written.
+    /// Bytes of the records.
     pub bytes: u64,
-    /// Time spent in the write.
+    /// Time spent in writes.
     pub write: Duration,
     /// Time spent in the sync, if there was one.
     pub sync: Option<Duration>,
@@ -210,7 +210,6 @@ impl Wal {
         cursor: Cursor,
         marks: Vec<u64>,
     ) -> Self {
-        let next = Pipeline::new(Arc::clone(&disk), dir, options.segment_bytes);
         Self {
             disk,
             dir: dir.to_path_buf(),
@@ -223,7 +222,7 @@ impl Wal {
             durable_commit: cursor.state.commit,
             cursor,
             marks,
-            next,
+            fill: Fill::default(),
             dirty: false,
             synced: offset,
             poisoned: false,

@@ -1,6 +1,7 @@
 //! Writes and syncs records, and begins new segments.
 
 use std::io;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use etcd_failpoints::{Failpoint, reach, try_reach};
@@ -9,8 +10,7 @@ use tracing::{info, warn};
 use crate::disk::DiskFile;
 use crate::encode::Encoder;
 use crate::error::{At as _, DiskError};
-use crate::pipeline::Prepared;
-use crate::segment::{Segment, SegmentName};
+use crate::segment::{Segment, SegmentName, TEMPORARY};
 use crate::wal::{Wal, Written};
 
 /// Slower syncs are logged as a warning.
@@ -46,6 +46,9 @@ impl Wal {
             self.dirty = true;
         }
         if sync && self.dirty && !self.options.no_sync {
+            if let Some(zeros) = self.fill.before_sync(self.synced..self.offset, self.options.segment_bytes) {
+                written.write += self.with_tail(|file, _| file.write_zeros(zeros))?;
+            }
             let took = self.with_tail(|file, _| {
                 // A sleep at the failpoint stands for a slow disk, so it is part of the duration.
                 let begun = Instant::now();
@@ -59,10 +62,6 @@ impl Wal {
             written.sync = Some(took);
             self.dirty = false;
             self.synced = self.offset;
-        }
-        // Early enough for the file to be ready in time, late enough not to slow down the start.
-        if self.offset > self.options.segment_bytes / 4 {
-            self.next.request();
         }
         Ok(written)
     }
@@ -78,7 +77,8 @@ impl Wal {
             self.with_tail(|file, _| file.sync_data())?;
             self.synced = self.offset;
         }
-        let Prepared { path: temporary, file } = self.next.take()?;
+        let temporary = self.dir.join(TEMPORARY);
+        let file = self.create_segment(&temporary).at(&temporary)?;
         self.encoder.header(self.metadata, &self.cursor.state);
         let offset = self.encoder.bytes().len() as u64;
         file.write_at(self.encoder.bytes(), 0).at(&temporary)?;
@@ -99,8 +99,19 @@ impl Wal {
         self.offset = offset;
         self.synced = offset;
         self.header_end = offset;
+        self.fill.begin_segment();
         self.dirty = false;
         Ok(())
+    }
+
+    /// Creates a locked file with the space for a segment.
+    fn create_segment(&self, path: &Path) -> io::Result<Box<dyn DiskFile>> {
+        let file = self.disk.create(path)?;
+        if !file.try_lock()? {
+            return Err(io::Error::new(io::ErrorKind::WouldBlock, "locked by another process"));
+        }
+        file.allocate(self.options.segment_bytes)?;
+        Ok(file)
     }
 
     fn tail(&self) -> &Segment {

@@ -35,6 +35,8 @@ fn many_rounds_take_one_write_and_one_sync() {
         Round { entries: &first, hard_state: Some(&state(1, 1, 0)) },
         Round { entries: &second, hard_state: Some(&state(1, 1, 1)) },
     ];
+    // The first sync also writes zeros.
+    wal.append(&[], Some(&state(1, 0, 0)), true).unwrap();
     let before = disk.operations();
     let written = wal.append_many(&rounds, true).unwrap();
     assert_eq!(disk.operations() - before, 2);

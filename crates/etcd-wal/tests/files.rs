@@ -28,8 +28,7 @@ fn a_log_on_files_is_cut_reopened_and_released() {
     assert!(wal.release_to(200).unwrap() > 0);
     drop(wal);
 
-    let left = |name: &str| dir.join(name).try_exists().unwrap();
-    assert!(!left("0.tmp") && !left("1.tmp"), "prepared segments are removed when the log is closed");
+    assert!(!dir.join("0.tmp").try_exists().unwrap(), "a new segment was renamed");
 
     let mode = |path: &Path| path.metadata().unwrap().permissions().mode() & 0o777;
     assert_eq!(mode(&dir), 0o700);
@@ -45,6 +44,17 @@ fn a_log_on_files_is_cut_reopened_and_released() {
     wal.append(&[entry(1, 201, b"more")], None, true).unwrap();
     let tail = dir.join(newest(&dir));
     assert_eq!(tail.metadata().unwrap().len(), OPTIONS.segment_bytes, "it does not grow with its records");
+}
+
+#[test]
+fn unfinished_segments_are_removed_when_the_log_is_opened() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path().join("wal");
+    drop(create_in(&dir));
+    let left = ["0.tmp", "1.tmp"].map(|name| dir.join(name));
+    left.iter().for_each(|path| std::fs::write(path, "header").unwrap());
+    Wal::open(Arc::new(FsDisk), &dir, OPTIONS, 0).unwrap();
+    assert!(left.iter().all(|path| !path.try_exists().unwrap()));
 }
 
 fn newest(dir: &Path) -> String {

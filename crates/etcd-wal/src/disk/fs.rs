@@ -2,21 +2,20 @@
 
 use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{Advice, FallocateFlags, fadvise, fallocate};
 use rustix::io::Errno;
 
 use super::{Disk, DiskFile};
 
-/// Zeros are written and synced in chunks of this size, so that the log's own syncs never wait long.
-const ZERO_CHUNK: u64 = 1 << 20;
-/// The size of one write. Linux caches a file in pieces of the size of its writes, and each later append has to visit all
-/// blocks of its piece.
-const ZERO_WRITE: usize = 32 << 10;
-static ZEROS: [u8; ZERO_WRITE] = [0; ZERO_WRITE];
+/// Zeros are written page by page. Linux caches a file in pieces of the size of its writes, and each later append has to visit
+/// all blocks of its piece, and counts as a write of all of them.
+const PAGE: u64 = 4096;
+static ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
 
 /// Files of the operating system.
 #[derive(Clone, Copy, Debug, Default)]
@@ -82,27 +81,30 @@ impl DiskFile for FsFile {
         self.0.set_len(length)
     }
 
-    fn zero_fill(&self, from: u64, to: u64) -> io::Result<()> {
-        if from >= to {
+    fn allocate(&self, length: u64) -> io::Result<()> {
+        if self.len()? >= length {
             return Ok(());
         }
-        // Reserve first: a full disk is detected before anything is written, and the blocks can be
-        // contiguous.
-        match fallocate(&self.0, FallocateFlags::empty(), from, to - from) {
-            // Without fallocate, the writes below allocate the blocks.
-            Ok(()) | Err(Errno::OPNOTSUPP | Errno::NOSYS) => {}
-            Err(errno) => return Err(errno.into()),
+        match fallocate(&self.0, FallocateFlags::empty(), 0, length) {
+            // The writes allocate the blocks then.
+            Err(Errno::OPNOTSUPP | Errno::NOSYS) => self.set_len(length),
+            allocated => Ok(allocated?),
         }
-        let mut offset = from;
-        while offset < to {
-            let length = (to - offset).min(ZERO_WRITE as u64);
-            self.0.write_all_at(&ZEROS[..length as usize], offset)?;
-            offset += length;
-            if offset == to || (offset - from).is_multiple_of(ZERO_CHUNK) {
-                self.0.sync_data()?;
-            }
+    }
+
+    fn write_zeros(&self, mut range: Range<u64>) -> io::Result<Duration> {
+        let start = Instant::now();
+        while !range.is_empty() {
+            let length = (range.end - range.start).min(PAGE - range.start % PAGE);
+            self.0.write_all_at(&ZEROS[..length as usize], range.start)?;
+            range.start += length;
         }
-        Ok(())
+        Ok(start.elapsed())
+    }
+
+    fn drop_cache(&self) {
+        // It is only advice: if it fails, appends are slower.
+        let _ = fadvise(&self.0, 0, None, Advice::DontNeed);
     }
 
     fn sync_data(&self) -> io::Result<Duration> {

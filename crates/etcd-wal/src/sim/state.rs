@@ -42,6 +42,8 @@ pub(super) struct State {
     restarts: u64,
     operations: u64,
     syncs: u64,
+    pub(super) written_bytes: u64,
+    pub(super) read_bytes: u64,
     fault: Option<(u64, Fault)>,
     powerless: bool,
 }
@@ -49,7 +51,17 @@ pub(super) struct State {
 impl Default for State {
     fn default() -> Self {
         let nodes = BTreeMap::from([(ROOT, Node::Dir(Dir::default()))]);
-        Self { nodes, next: 1, restarts: 0, operations: 0, syncs: 0, fault: None, powerless: false }
+        Self {
+            nodes,
+            next: 1,
+            restarts: 0,
+            operations: 0,
+            syncs: 0,
+            written_bytes: 0,
+            read_bytes: 0,
+            fault: None,
+            powerless: false,
+        }
     }
 }
 
@@ -220,6 +232,7 @@ impl State {
             usize::try_from(offset).ok().and_then(|offset| file.current.get(offset..)).unwrap_or_default();
         let bytes = rest.get(..buffer.len()).ok_or(io::ErrorKind::UnexpectedEof)?;
         buffer.copy_from_slice(bytes);
+        self.read_bytes += buffer.len() as u64;
         Ok(())
     }
 
@@ -238,6 +251,7 @@ impl State {
         if let Some(Node::File(file)) = self.nodes.get_mut(&access.inode) {
             file.write(written, offset as usize);
         }
+        self.written_bytes += written.len() as u64;
         fault.map_or(Ok(()), |fault| Err(fault.error()))
     }
 
@@ -249,9 +263,12 @@ impl State {
         Ok(())
     }
 
-    pub(super) fn zero(&mut self, access: Access, from: u64, to: u64) -> io::Result<()> {
-        let zeros = vec![0; to.saturating_sub(from) as usize];
-        self.write_at(access, &zeros, from)
+    pub(super) fn allocate(&mut self, access: Access, length: u64) -> io::Result<()> {
+        if self.len(access)? >= length {
+            return Ok(());
+        }
+        self.count_operation()?.map_or(Ok(()), |fault| Err(fault.error()))?;
+        self.set_len(access, length)
     }
 
     pub(super) fn sync_data(&mut self, access: Access) -> io::Result<()> {
