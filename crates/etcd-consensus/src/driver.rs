@@ -11,6 +11,7 @@ mod commit_notifier;
 pub(crate) mod control;
 mod event_loop;
 pub(crate) mod handle;
+mod latencies;
 pub(crate) mod log;
 pub(crate) mod machine;
 pub(crate) mod metrics;

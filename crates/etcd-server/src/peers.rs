@@ -1,6 +1,7 @@
 //! The peer port of a member, and the settings of its connections to other members.
 
 use std::net::IpAddr;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,6 +27,8 @@ pub(crate) struct PeerSettings {
     pub(crate) dial_timeout: Duration,
     pub(crate) read_timeout: Duration,
     pub(crate) write_timeout: Duration,
+    /// In bytes per second; 0 means no limit.
+    pub(crate) snapshot_rate_limit: u64,
     pub(crate) max_request_bytes: usize,
 }
 
@@ -43,6 +46,7 @@ impl PeerSettings {
             dial_timeout: self.dial_timeout,
             read_timeout: self.read_timeout,
             write_timeout: self.write_timeout,
+            snapshot_rate_limit: NonZeroU64::new(self.snapshot_rate_limit),
             // A message must be able to contain an entry of the maximum size of a client request.
             max_message_bytes: defaults.max_message_bytes.max(self.max_request_bytes.saturating_mul(2)),
             ..defaults
@@ -120,6 +124,7 @@ mod tests {
             dial_timeout: Duration::from_secs(1),
             read_timeout: read,
             write_timeout: write,
+            snapshot_rate_limit: 0,
             max_request_bytes: 1,
         };
         let tls = Tls::load(etcd_tls::Options { skip_verify: true, ..Default::default() })?;

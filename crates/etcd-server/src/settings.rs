@@ -60,6 +60,7 @@ impl Settings {
             convert_data_dir,
             snapshot_count,
             snapshot_catchup_entries,
+            snapshot_rate_limit_megabytes,
             heartbeat_interval,
             election_timeout,
             initial_election_tick_advance,
@@ -205,6 +206,7 @@ impl Settings {
             dial_timeout: Duration::from_secs(1) + *election_timeout,
             read_timeout: *raft_read_timeout,
             write_timeout: *raft_write_timeout,
+            snapshot_rate_limit: snapshot_rate_limit_megabytes.saturating_mul(1 << 20),
             max_request_bytes: *max_request_bytes,
         };
         let tasks = TaskOptions {

@@ -1,6 +1,7 @@
 //! The interface between the transport and its member.
 
 use std::io;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use etcd_membership::{ClusterId, Member, MemberId};
@@ -41,6 +42,14 @@ pub trait Node: Send + Sync + 'static {
 
     /// Reports whether the snapshot to this peer was delivered.
     fn report_snapshot(&self, id: MemberId, ok: bool);
+
+    /// Returns how long the latest writes took, a few hundred at most. A database is sent more slowly while they take
+    /// longer than before its transfer.
+    ///
+    /// `seen` is 0 in the first call of a transfer. The node updates it, and later calls only return newer writes.
+    fn write_latencies(&self, _seen: &mut u64) -> Vec<Duration> {
+        Vec::new()
+    }
 
     /// Returns the members for the response of `/members`.
     fn members(&self) -> Vec<Member>;

@@ -1,6 +1,7 @@
 //! Limits and time limits of the transport.
 
 use std::net::IpAddr;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,6 +44,9 @@ pub struct Options {
     /// The maximum number of snapshots that are received at the same time. Further ones are rejected, unless
     /// one of them has stalled.
     pub snapshot_receives: usize,
+    /// The maximum rate at which each snapshot is sent or received, in bytes per second. It must be high enough for
+    /// 128 KiB within the time limits of the peer.
+    pub snapshot_rate_limit: Option<NonZeroU64>,
     /// A snapshot fails if it makes no progress for this time. Its total time is not limited.
     pub snapshot_stall: Duration,
     /// The time limit for the response after the last byte of a snapshot.
@@ -97,6 +101,7 @@ impl Default for Options {
             max_post_bytes: 128 << 20,
             snapshot_sends: 2,
             snapshot_receives: 2,
+            snapshot_rate_limit: None,
             snapshot_stall: Duration::from_secs(30),
             snapshot_response: Duration::from_secs(120),
             snapshot_retry: Duration::from_secs(1),

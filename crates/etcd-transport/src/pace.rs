@@ -1,27 +1,54 @@
-//! Limits how fast databases are sent and received.
+//! Slows down the transfer of a database while it delays the writes of this member.
+//!
+//! Only the sender has writes: the receiver gets no entries until it has the database. Its disk and its limit still
+//! slow down the sender, because the queues between them are short.
+
+mod controller;
 
 use std::io::{self, Read, Write};
+use std::num::NonZeroU64;
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// The maximum number of bytes per second. This is a quarter of 1 Gbit/s. The limit leaves network, disk and CPU
-/// capacity for the Raft log.
-const MAX_RATE: f64 = 32e6;
+use controller::Controller;
 
-/// The number of bytes between two pauses: two milliseconds at the maximum rate.
-const STEP: usize = 64 << 10;
+/// The number of bytes between two pauses.
+const STEP: usize = 128 << 10;
 
-/// A reader or writer that pauses if it is faster than the maximum rate.
-pub(crate) struct RateLimited<T> {
+/// The time between two adjustments of the rate.
+const INTERVAL: Duration = Duration::from_millis(20);
+
+/// A transfer may make up for this much lost time, such as a sleep that ended late.
+const SLACK: Duration = Duration::from_millis(2);
+
+/// See [`Node::write_latencies`](crate::Node::write_latencies).
+type Latencies = dyn Fn(&mut u64) -> Vec<Duration>;
+
+/// A reader or writer that pauses if it is faster than its [`Controller`] allows.
+pub(crate) struct Paced<T> {
     inner: T,
-    /// Bytes since the last pause, and the time at which it ended.
-    bytes: usize,
-    since: Instant,
+    latencies: Box<Latencies>,
+    controller: Controller,
+    /// The position in `latencies`.
+    seen: u64,
+    /// The bytes of the current step, and the time at which the previous step was due.
+    step: (usize, Instant),
+    /// The bytes of the current interval, and its beginning.
+    interval: (usize, Instant),
 }
 
-impl<T> RateLimited<T> {
-    pub(crate) fn new(inner: T) -> Self {
-        Self { inner, bytes: 0, since: Instant::now() }
+impl<T> Paced<T> {
+    /// `limit` is the maximum rate in bytes per second.
+    pub(crate) fn new(
+        inner: T,
+        latencies: impl Fn(&mut u64) -> Vec<Duration> + 'static,
+        limit: Option<NonZeroU64>,
+    ) -> Self {
+        let mut seen = 0;
+        let limit = limit.map_or(f64::INFINITY, |limit| limit.get() as f64);
+        let controller = Controller::new(latencies(&mut seen), limit);
+        let now = Instant::now();
+        Self { inner, latencies: Box::new(latencies), controller, seen, step: (0, now), interval: (0, now) }
     }
 
     pub(crate) fn into_inner(self) -> T {
@@ -29,15 +56,28 @@ impl<T> RateLimited<T> {
     }
 
     fn passed(&mut self, bytes: usize) {
-        self.bytes += bytes;
-        if self.bytes >= STEP {
-            thread::sleep(pause(self.bytes, self.since.elapsed()));
-            (self.bytes, self.since) = (0, Instant::now());
+        self.step.0 += bytes;
+        if self.step.0 >= STEP {
+            thread::sleep(self.end_step(Instant::now()));
         }
+    }
+
+    /// Returns the pause before the next step.
+    fn end_step(&mut self, now: Instant) -> Duration {
+        let (bytes, previous) = self.step;
+        self.interval.0 += bytes;
+        let elapsed = now - self.interval.1;
+        if elapsed >= INTERVAL {
+            self.controller.update(elapsed, self.interval.0, &(self.latencies)(&mut self.seen));
+            self.interval = (0, now);
+        }
+        let due = previous + Duration::from_secs_f64(bytes as f64 / self.controller.rate());
+        self.step = (0, due.max(now - SLACK));
+        due.saturating_duration_since(now)
     }
 }
 
-impl<T: Write> Write for RateLimited<T> {
+impl<T: Write> Write for Paced<T> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.inner.write(bytes)?;
         self.passed(written);
@@ -49,7 +89,7 @@ impl<T: Write> Write for RateLimited<T> {
     }
 }
 
-impl<T: Read> Read for RateLimited<T> {
+impl<T: Read> Read for Paced<T> {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(bytes)?;
         self.passed(read);
@@ -57,35 +97,5 @@ impl<T: Read> Read for RateLimited<T> {
     }
 }
 
-/// Returns the pause after `bytes` that took `took`.
-fn pause(bytes: usize, took: Duration) -> Duration {
-    Duration::from_secs_f64(bytes as f64 / MAX_RATE).saturating_sub(took)
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_fast_transfers_pause() {
-        let milliseconds = Duration::from_millis;
-        for (bytes, took, want) in [
-            (32_000, milliseconds(0), milliseconds(1)),
-            (320_000, milliseconds(4), milliseconds(6)),
-            (320_000, milliseconds(10), milliseconds(0)),
-            (320_000, milliseconds(9000), milliseconds(0)),
-        ] {
-            assert_eq!(pause(bytes, took), want, "{bytes} bytes in {took:?}");
-        }
-    }
-
-    #[test]
-    fn all_bytes_pass() {
-        let mut writer = RateLimited::new(Vec::new());
-        writer.write_all(&[7; STEP + 5]).unwrap();
-        let written = writer.into_inner();
-        let mut read = Vec::new();
-        RateLimited::new(written.as_slice()).read_to_end(&mut read).unwrap();
-        assert_eq!(read, vec![7; STEP + 5]);
-    }
-}
+mod tests;

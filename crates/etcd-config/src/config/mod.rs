@@ -34,6 +34,8 @@ pub struct Config {
     pub snapshot_count: u64,
     /// Number of entries that a compaction of the Raft log keeps for slow followers.
     pub snapshot_catchup_entries: u64,
+    /// Maximum rate of a database between members, in MiB per second; 0 means no limit.
+    pub snapshot_rate_limit_megabytes: u64,
     /// Time between two heartbeats.
     #[serde(deserialize_with = "fields::millis")]
     pub heartbeat_interval: Duration,

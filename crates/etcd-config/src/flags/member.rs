@@ -21,13 +21,19 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "snapshot-count",
         Uint,
         "10000",
-        "Number of applied entries between two snapshot marks, at which the Raft log is compacted.",
+        "Number of applied entries between two snapshot marks, at which the Raft log is compacted. The WAL also gets a mark after each 32 MB.",
     ),
     flag(
         "snapshot-catchup-entries",
         Uint,
         "5000",
         "Number of applied entries that stay in memory for slow followers. At most 64 MiB, unless a follower needs them.",
+    ),
+    flag(
+        "snapshot-rate-limit-megabytes",
+        Uint,
+        "0",
+        "Maximum megabytes per second for a database that is sent to or received from a member; 0 means no limit. Not a flag of etcd.",
     ),
     flag("heartbeat-interval", Uint, "100", "Time between two heartbeats of the leader, in milliseconds."),
     flag(

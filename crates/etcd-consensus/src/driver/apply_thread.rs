@@ -8,7 +8,7 @@ use etcd_failpoints::{Failpoint, reach};
 use etcd_proto::prost::bytes::Bytes;
 use etcd_proto::raftpb;
 
-use super::checkpoint::Checkpoints;
+use super::checkpoint::{Checkpoints, data_bytes};
 use super::control::Control;
 use super::machine::{ApplyContext, StateMachine, Stop};
 use super::outbox::Outbox;
@@ -71,7 +71,7 @@ impl<M: StateMachine> ApplyThread<M> {
         let Some(last) = entries.last() else { return Ok(()) };
         self.context.committed = committed;
         self.machine.apply(entries, &self.context)?;
-        self.checkpoints.applied(last.index, last.term, &self.context.conf_state());
+        self.checkpoints.applied(last.index, last.term, data_bytes(entries), &self.context.conf_state());
         self.shared.report_applied(last.index);
         Ok(())
     }
@@ -84,6 +84,7 @@ impl<M: StateMachine> ApplyThread<M> {
         self.checkpoints.restart(snapshot.index);
         self.tell(Control::Installed);
         self.shared.report_applied(snapshot.index);
+        self.shared.installed.notify_waiters();
         Ok(())
     }
 

@@ -152,6 +152,12 @@ impl Raft {
         self.inner.shared.log_synced().await;
     }
 
+    /// Waits until this member has installed its next snapshot. The entries in a snapshot never reach the state machine, so
+    /// an earlier proposal may get no outcome. There is no timeout; drop the future to give up.
+    pub async fn snapshot_installed(&self) {
+        self.inner.shared.installed.notified().await;
+    }
+
     /// Handles messages from another member, in their order. If one is refused, the rest is dropped; Raft tolerates the
     /// loss.
     ///
@@ -240,6 +246,15 @@ impl Raft {
     /// Returns the metrics.
     pub fn metrics(&self) -> &Metrics {
         &self.inner.shared.metrics
+    }
+
+    /// Returns recent samples of the time from appending an entry as the leader to committing it, oldest first. One entry
+    /// is measured at a time, and at most 512 samples are kept.
+    ///
+    /// `seen` is the number of samples to leave out, counted from the start of the member. It is updated, so that the next
+    /// call only returns newer ones.
+    pub fn commit_latencies(&self, seen: &mut u64) -> Vec<Duration> {
+        self.inner.shared.commit_latencies.after(seen)
     }
 
     /// Stops the member, and blocks until its log is closed. Can be called again. Must not be called from the

@@ -13,6 +13,9 @@ pub struct Options {
     pub tick: Duration,
     /// Number of applied entries between two snapshot marks in the log; etcd's `--snapshot-count`.
     pub snapshot_count: u64,
+    /// A mark is also written after entries with this many bytes of data. This limits the log that is kept on disk, and
+    /// that a start has to read.
+    pub snapshot_bytes: u64,
     /// Number of applied entries that stay in memory, for followers that are slightly behind. If a follower needs more, its
     /// leader keeps this number of entries before the newest mark.
     pub catch_up_entries: u64,
@@ -48,6 +51,8 @@ impl Options {
             core,
             tick: Duration::from_millis(100),
             snapshot_count: 10_000,
+            // Half a segment.
+            snapshot_bytes: 32_000_000,
             catch_up_entries: 5_000,
             // Only entries of more than 13 KB reach this. 5 000 of the largest ones would need 7.5 GB.
             catch_up_bytes: 64 << 20,

@@ -70,6 +70,10 @@ pub(crate) struct RaftThread<S> {
     pub(crate) rounds: VecDeque<u64>,
     /// A round that waits for its snapshot to be installed. Until then, the core's outputs are not handled.
     pub(crate) installing: Option<Persist>,
+    /// The index of the entry whose commit is being measured, and the time at which it was proposed.
+    pub(crate) measured: Option<(u64, Instant)>,
+    /// The index of the last mark at which the log in memory was compacted.
+    pub(crate) compacted_at: u64,
     pub(crate) next_tick: Instant,
     pub(crate) commit_notifier: CommitNotifier,
     pub(crate) batcher: Batcher,

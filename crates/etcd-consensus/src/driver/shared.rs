@@ -8,6 +8,7 @@ use tokio::sync::{Notify, watch};
 use tracing::error;
 
 use super::event_loop::{EventLoop, Panic};
+use super::latencies::Latencies;
 use super::metrics::Metrics;
 use crate::Leadership;
 
@@ -24,6 +25,8 @@ pub(crate) struct Shared {
     synced: Notify,
     /// The newest applied index. `apply` stores it.
     pub(crate) applied: AtomicU64,
+    /// Notified when `apply` has installed a snapshot.
+    pub(crate) installed: Notify,
     /// The inputs that need a turn; see [`Shared::set_awaited`].
     awaits_persisted: AtomicBool,
     awaits_applied: AtomicBool,
@@ -41,6 +44,7 @@ pub(crate) struct Shared {
     started: Instant,
     pub(crate) leadership: watch::Sender<Leadership>,
     pub(crate) metrics: Metrics,
+    pub(crate) commit_latencies: Latencies,
     stopping: AtomicBool,
     stopped: watch::Sender<Option<Arc<str>>>,
     event_loop: EventLoop,
@@ -66,6 +70,7 @@ impl Shared {
             submitted: AtomicU64::new(0),
             synced: Notify::new(),
             applied: AtomicU64::new(applied),
+            installed: Notify::new(),
             awaits_persisted: AtomicBool::new(true),
             awaits_applied: AtomicBool::new(true),
             awaits_readers: AtomicBool::new(true),
@@ -78,6 +83,7 @@ impl Shared {
             started: Instant::now(),
             leadership: watch::Sender::new(leadership),
             metrics: Metrics::default(),
+            commit_latencies: Latencies::default(),
             stopping: AtomicBool::new(false),
             stopped: watch::Sender::new(None),
             event_loop: EventLoop::default(),

@@ -12,7 +12,7 @@ use etcd_wal::AppendError;
 
 use super::apply_thread::ApplyThread;
 use super::batcher::Batcher;
-use super::checkpoint::Checkpoints;
+use super::checkpoint::{Checkpoints, data_bytes};
 use super::commit_notifier::CommitNotifier;
 use super::control::Control;
 use super::handle::{Inner, Raft};
@@ -80,6 +80,8 @@ pub fn start<L: Log, M: StateMachine>(
 /// # Errors
 /// [`StartError::Load`] if log and state machine do not match, or an option is out of range.
 pub fn prepare(options: Options, recovered: RecoveredLog) -> Result<(Raft, Prepared), StartError> {
+    let applied = recovered.entries.partition_point(|entry| entry.index <= recovered.applied.index);
+    let unmarked_bytes = data_bytes(&recovered.entries[..applied]);
     let core = Core::new(options.core.clone(), recovered).map_err(|source| StartError::Load { source })?;
     let status = core.status();
     let shared = Arc::new(Shared::new(status.leadership, status.applied));
@@ -87,6 +89,7 @@ pub fn prepare(options: Options, recovered: RecoveredLog) -> Result<(Raft, Prepa
     let (inbound, inbound_end) = queue::limited(options.max_queued_messages);
     let (reads, reads_end) = queue::limited(options.max_readers);
     let (controls, controls_end) = sync_channel(MAX_CONTROLS);
+    let checkpoints = Checkpoints::new(&options, status.applied, unmarked_bytes);
     let raft = Raft::new(Inner {
         id: options.core.id,
         max_apply_gap: options.max_apply_gap,
@@ -101,7 +104,7 @@ pub fn prepare(options: Options, recovered: RecoveredLog) -> Result<(Raft, Prepa
     });
     let queues =
         Queues { proposals: proposals_end, inbound: inbound_end, reads: reads_end, controls: controls_end };
-    Ok((raft.clone(), Prepared { raft, core, queues, controls, shared, options }))
+    Ok((raft.clone(), Prepared { raft, core, queues, controls, shared, checkpoints, options }))
 }
 
 /// A member that is ready to run.
@@ -112,6 +115,7 @@ pub struct Prepared {
     queues: Queues,
     controls: SyncSender<Control>,
     shared: Arc<Shared>,
+    checkpoints: Checkpoints,
     options: Options,
 }
 
@@ -126,7 +130,7 @@ impl Prepared {
         machine: M,
         outbox: Arc<dyn Outbox<M::Snapshot>>,
     ) -> Result<(), StartError> {
-        let Self { raft, core, queues, controls, shared, options } = self;
+        let Self { raft, core, queues, controls, shared, checkpoints, options } = self;
         restart_log(&core, &mut log).map_err(|source| StartError::Log { source })?;
         // The `raft` thread limits them: rounds by number, entries by size.
         let (wal, wal_jobs) = channel();
@@ -138,7 +142,7 @@ impl Prepared {
             controls,
             outbox: outbox.clone(),
             shared: shared.clone(),
-            checkpoints: Checkpoints::new(options.snapshot_count, core.status().applied),
+            checkpoints,
         };
         let wal_thread = WalThread {
             log,
@@ -148,6 +152,7 @@ impl Prepared {
             shared: shared.clone(),
         };
         let raft_thread = RaftThread {
+            compacted_at: core.status().applied,
             core,
             queues,
             wal,
@@ -160,6 +165,7 @@ impl Prepared {
             usual_batch: 0,
             rounds: VecDeque::new(),
             installing: None,
+            measured: None,
             next_tick: Instant::now() + options.tick,
             commit_notifier: CommitNotifier::default(),
             batcher: Batcher::default(),

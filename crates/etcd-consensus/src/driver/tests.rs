@@ -180,6 +180,7 @@ impl Cluster {
         let options = Options {
             tick: Duration::from_millis(10),
             snapshot_count: 50,
+            snapshot_bytes: 100_000,
             catch_up_entries: 5,
             ..Options::new(core, 0)
         };
@@ -250,6 +251,28 @@ async fn a_single_member_commits_and_serves_reads() {
 }
 
 #[tokio::test]
+async fn a_few_large_entries_get_a_mark() {
+    let cluster = Cluster::new(1);
+    let raft = cluster.leader();
+    (0..3).for_each(|_| raft.propose(vec![7; 40_000].into()).unwrap());
+    until("a mark", || !cluster.logs[&1].marks.lock().unwrap().is_empty());
+}
+
+#[tokio::test]
+async fn a_leader_measures_its_commits() {
+    let cluster = Cluster::new(1);
+    let raft = cluster.leader();
+    let mut seen = 0;
+    for n in 0..3 {
+        raft.propose(payload(n)).unwrap();
+        until("the entry", || cluster.payloads(1).len() > n as usize);
+        let latencies = raft.commit_latencies(&mut seen);
+        // The first entry of the term may have been measured too.
+        assert!(n == 0 || latencies.len() == 1, "{latencies:?}");
+    }
+}
+
+#[tokio::test]
 async fn proposals_for_leaders_are_never_forwarded() {
     let cluster = Cluster::new(3);
     let leader = cluster.leader();
@@ -304,7 +327,10 @@ async fn a_disconnected_follower_gets_a_snapshot() {
     until("a mark", || {
         cluster.logs[&leader.status().id].marks.lock().unwrap().iter().any(|mark| *mark > 300)
     });
-    cluster.network.cut.write().unwrap().clear();
+    let member = cluster.member(lost);
+    let connect = async { cluster.network.cut.write().unwrap().clear() };
+    let installed = tokio::time::timeout(PATIENCE, member.snapshot_installed());
+    tokio::join!(installed, connect).0.unwrap();
     until("the lost member", || cluster.payloads(lost).len() == 600);
     until("a mark for the snapshot", || !cluster.logs[&lost].marks.lock().unwrap().is_empty());
     leader.propose(payload(600)).unwrap();

@@ -23,7 +23,12 @@ pub(crate) async fn publish(log: &ReplicatedLog, name: &str, client_urls: &[Stri
     let request = ClusterMemberAttrSetRequest { member_id: id.get(), member_attributes: Some(attributes) };
     reach_async(Failpoint::BeforePublishing).await;
     loop {
-        match log.propose(None, Request::ClusterMemberAttrSet(request.clone())).await {
+        let outcome = tokio::select! {
+            outcome = log.propose(None, Request::ClusterMemberAttrSet(request.clone())) => outcome,
+            // The snapshot may contain the entry, and then the proposal would wait for its timeout.
+            () = replica.0.raft.snapshot_installed() => continue,
+        };
+        match outcome {
             Ok(_) => {
                 info!(member_id = %id, name, client_urls = client_urls.join(","), "published local member to cluster through raft");
                 return Ok(());

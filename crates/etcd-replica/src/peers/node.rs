@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use etcd_apply::ClusterState;
 use etcd_consensus::{Raft, SubmitError};
@@ -96,6 +96,10 @@ impl Node for PeerNode {
 
     fn report_snapshot(&self, id: MemberId, ok: bool) {
         self.raft.report_snapshot(id.get(), ok);
+    }
+
+    fn write_latencies(&self, seen: &mut u64) -> Vec<Duration> {
+        self.raft.commit_latencies(seen)
     }
 
     fn members(&self) -> Vec<Member> {

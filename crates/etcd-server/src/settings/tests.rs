@@ -21,9 +21,11 @@ fn flags_reach_the_part_that_uses_them() {
         "--grpc-keepalive-min-time=0s",
         "--watch-progress-notify-interval=1ms",
         "--max-wals=3",
+        "--snapshot-rate-limit-megabytes=40",
     ]);
     assert_eq!(settings.peers.read_timeout, Duration::from_secs(7));
     assert_eq!(settings.peers.write_timeout, Duration::from_secs(9));
+    assert_eq!(settings.peers.snapshot_rate_limit, 40 << 20);
     assert!(settings.ports.sockets.reuse_port);
     assert_eq!(settings.engine.request_timeout, Duration::from_secs(9));
     assert_eq!(settings.engine.min_lease_ttl, 3);

@@ -16,7 +16,7 @@ use tracing::{info, warn};
 use super::incoming::Incoming;
 use super::{Port, Refused, TOO_MANY_MESSAGES, address, no_content, refused, sender};
 use crate::metrics::SnapshotMetrics;
-use crate::pace::RateLimited;
+use crate::pace::Paced;
 use crate::{background, blocking};
 
 /// The maximum size of the message before the database.
@@ -105,8 +105,9 @@ async fn store(
 ) -> io::Result<(Message, u64)> {
     let (feed, reader) = blocking::reader();
     let node = Arc::clone(&port.inner.shared.node);
+    let limit = port.inner.shared.options.snapshot_rate_limit;
     let storing = background::start("snapshot-receive", move || {
-        let stored = node.store_snapshot(&message, &mut RateLimited::new(reader));
+        let stored = node.store_snapshot(&message, &mut Paced::new(reader, |_| Vec::new(), limit));
         stored.map(|bytes| (message, bytes))
     });
     let mut chunk = Some(Ok(first));

@@ -23,7 +23,7 @@ use crate::exchange::{Exchange, ExchangeError, request};
 use crate::metrics::SnapshotMetrics;
 use crate::net::Connector;
 use crate::node::{SnapshotFormat, SnapshotSource};
-use crate::pace::RateLimited;
+use crate::pace::Paced;
 use crate::url::PeerUrl;
 
 /// The result of one snapshot. Dropping it reports a failure, unless `ok` is set. This includes a task that
@@ -116,8 +116,9 @@ async fn transfer(
         exchange = Exchange::open(&connector, url).await?;
     }
     let (writer, body, progress) = blocking::body(framed(message));
+    let (node, limit) = (Arc::clone(&peer.shared.node), options.snapshot_rate_limit);
     let writing = background::start("snapshot-send", move || {
-        let mut paced = RateLimited::new(writer);
+        let mut paced = Paced::new(writer, move |seen| node.write_latencies(seen), limit);
         source.write_to(&mut paced)?;
         paced.into_inner().finish()
     });

@@ -1,7 +1,8 @@
 //! Transfer of databases.
 
 use std::io::{self, Write};
-use std::time::Duration;
+use std::num::NonZeroU64;
+use std::time::{Duration, Instant};
 
 use etcd_membership::MemberId;
 use etcd_transport::{Options, SnapshotFormat, SnapshotSource};
@@ -65,6 +66,25 @@ async fn a_database_of_50_mb_arrives_together_with_other_messages() {
     assert!(b.metrics().contains("etcd_network_snapshot_receive_success{From=\"1\"} 1"));
     a.stop().await;
     b.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_rate_limit_of_either_side_slows_down_a_database() {
+    let limit = NonZeroU64::new(4 << 20);
+    for limits in [(limit, None), (None, limit)] {
+        let start = |id, snapshot_rate_limit| {
+            Setup { options: Options { snapshot_rate_limit, ..Options::default() }, ..Setup::new(id) }.start()
+        };
+        let (a, b) = (start(1, limits.0).await, start(2, limits.1).await);
+        pair(&a, &b);
+        let (database, begun) = (source(2 << 20, false), Instant::now());
+        a.transport.send_snapshot(snapshot(1, 2, 1), database);
+        assert_eq!(reported(&a, 1).await, [(TO, true)]);
+        // A busy machine only makes it slower.
+        assert!(begun.elapsed() > Duration::from_millis(400), "{limits:?}");
+        a.stop().await;
+        b.stop().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

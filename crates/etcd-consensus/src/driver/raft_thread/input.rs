@@ -69,7 +69,11 @@ impl<S: 'static> RaftThread<S> {
             }
             Control::Installed => self.installed(),
             Control::Checkpoint(mark) => {
-                self.core.compact(mark.index.saturating_sub(self.options.catch_up_entries));
+                // The additional marks after large entries must not make a slow follower need a snapshot sooner.
+                if mark.index >= self.compacted_at.saturating_add(self.options.snapshot_count) {
+                    self.compacted_at = mark.index;
+                    self.core.compact(mark.index.saturating_sub(self.options.catch_up_entries));
+                }
                 let hard_state = Some(self.core.durable_hard_state());
                 let _ = self.send_to_wal(wal_thread::Job::Mark { hard_state, mark });
             }

@@ -38,16 +38,18 @@ impl<S: 'static> RaftThread<S> {
     pub(super) fn handle_output(&mut self, mut output: Output) {
         if let Some(leadership) = output.leadership {
             self.leadership_changed(leadership);
+            self.measured = None;
         }
         self.unsent.append(&mut output.messages);
         if let Some(persist) = output.persist {
             self.persist(persist);
         }
-        if !output.committed.is_empty() {
-            self.send_to_apply(apply_thread::Job::Entries {
-                entries: output.committed,
-                committed: Instant::now(),
-            });
+        if let Some(last) = output.committed.last() {
+            let committed = Instant::now();
+            if let Some((_, proposed)) = self.measured.take_if(|(index, _)| *index <= last.index) {
+                self.shared.commit_latencies.add(committed - proposed);
+            }
+            self.send_to_apply(apply_thread::Job::Entries { entries: output.committed, committed });
         }
         for message in output.snapshots {
             self.send_to_apply(apply_thread::Job::Snapshot(message));

@@ -56,13 +56,13 @@ impl<S: 'static> RaftThread<S> {
         if !self.batcher.is_due(self.waiting_proposals(), self.may_propose(), now) {
             return;
         }
-        let now = self.shared.tick.load(Ordering::Relaxed);
+        let current_tick = self.shared.tick.load(Ordering::Relaxed);
         let timeout = self.options.in_ticks(self.options.proposal_timeout);
         let (mut batch, mut bytes) = (Vec::new(), 0);
         let mut forwarders = Vec::new();
         while batch.len() < MAX_TAKEN && bytes < self.options.core.max_message_bytes {
             if let Some((from, data, tick)) = self.forwarded.pop_front() {
-                if now.wrapping_sub(tick) > timeout {
+                if current_tick.wrapping_sub(tick) > timeout {
                     self.shared.metrics.proposals_failed.add(1);
                     continue;
                 }
@@ -75,7 +75,9 @@ impl<S: 'static> RaftThread<S> {
             }
             let Ok(proposal) = self.queues.proposals.try_recv() else { break };
             match proposal.kind {
-                _ if now.wrapping_sub(proposal.tick) > timeout => self.shared.metrics.proposals_failed.add(1),
+                _ if current_tick.wrapping_sub(proposal.tick) > timeout => {
+                    self.shared.metrics.proposals_failed.add(1)
+                }
                 ProposalKind::AsLeader { term, .. } if !self.core.leads_in(term) => {
                     self.shared.metrics.proposals_failed.add(1);
                 }
@@ -92,6 +94,10 @@ impl<S: 'static> RaftThread<S> {
         }
         self.propose_batch(batch);
         forwarders.into_iter().for_each(|id| self.core.announce_early_to(id));
+        if self.measured.is_none() && self.core.is_leader() {
+            let status = self.core.status();
+            self.measured = (status.last_index > status.commit).then_some((status.last_index, now));
+        }
     }
 
     pub(super) fn propose_batch(&mut self, batch: Vec<Bytes>) {
