@@ -10,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 
 use anyhow::Context as _;
+use etcd_proto::etcdserverpb::cluster_client::ClusterClient;
 use etcd_proto::etcdserverpb::kv_client::KvClient;
 use etcd_proto::etcdserverpb::lease_client::LeaseClient;
 use etcd_proto::etcdserverpb::maintenance_client::MaintenanceClient;
@@ -63,10 +64,11 @@ impl Connection {
 
 /// A client on one connection. Clones share the connection, but each renews leases on its own stream.
 pub(crate) struct Client {
-    kv: KvClient<Connection>,
+    pub(crate) kv: KvClient<Connection>,
     watch: WatchClient<Connection>,
     lease: LeaseClient<Connection>,
-    maintenance: MaintenanceClient<Connection>,
+    pub(crate) maintenance: MaintenanceClient<Connection>,
+    pub(crate) cluster: ClusterClient<Connection>,
     renewals: Option<Renewals>,
 }
 
@@ -79,7 +81,14 @@ struct Renewals {
 impl Clone for Client {
     fn clone(&self) -> Self {
         let (kv, watch, lease) = (self.kv.clone(), self.watch.clone(), self.lease.clone());
-        Self { kv, watch, lease, maintenance: self.maintenance.clone(), renewals: None }
+        Self {
+            kv,
+            watch,
+            lease,
+            maintenance: self.maintenance.clone(),
+            cluster: self.cluster.clone(),
+            renewals: None,
+        }
     }
 }
 
@@ -95,17 +104,20 @@ impl Client {
         let sender = sender.with_context(cannot)?;
         let origin = Uri::builder().scheme(scheme).authority(address).path_and_query("/").build()?;
         let connection = Connection { sender };
-        let watch = WatchClient::with_origin(connection.clone(), origin.clone());
+        let watch = WatchClient::with_origin(connection.clone(), origin.clone())
+            .max_decoding_message_size(usize::MAX);
         let lease = LeaseClient::with_origin(connection.clone(), origin.clone());
         let maintenance = MaintenanceClient::with_origin(connection.clone(), origin.clone());
-        let kv = KvClient::with_origin(connection, origin);
-        Ok(Self { kv, watch, lease, maintenance, renewals: None })
+        let cluster = ClusterClient::with_origin(connection.clone(), origin.clone());
+        let kv = KvClient::with_origin(connection, origin).max_decoding_message_size(usize::MAX);
+        Ok(Self { kv, watch, lease, maintenance, cluster, renewals: None })
     }
 
     /// Sends one request and waits for the response.
     pub(crate) async fn call(&mut self, call: Call) -> Result<(), tonic::Status> {
         match call {
             Call::Put(put) => self.kv.put(put).await.map(drop),
+            Call::Delete(delete) => self.kv.delete_range(delete).await.map(drop),
             Call::Range(range) => self.kv.range(range).await.map(drop),
             Call::Txn(txn) => self.kv.txn(txn).await.map(drop),
             Call::Grant(grant) => match self.lease.lease_grant(grant).await {

@@ -5,7 +5,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use etcd_proto::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnion};
 use etcd_proto::etcdserverpb::request_op::Request;
-use etcd_proto::etcdserverpb::{Compare, LeaseGrantRequest, PutRequest, RangeRequest, RequestOp, TxnRequest};
+use etcd_proto::etcdserverpb::{
+    Compare, DeleteRangeRequest, LeaseGrantRequest, PutRequest, RangeRequest, RequestOp, TxnRequest,
+};
 
 use crate::keys::{Keys, Random};
 
@@ -75,6 +77,7 @@ const LEASE_SECONDS: i64 = 24 * 60 * 60;
 #[derive(Debug)]
 pub(crate) enum Call {
     Put(PutRequest),
+    Delete(DeleteRangeRequest),
     Range(RangeRequest),
     Txn(TxnRequest),
     Grant(LeaseGrantRequest),

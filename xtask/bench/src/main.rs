@@ -24,6 +24,7 @@ mod progress;
 mod report;
 mod round;
 mod statistics;
+mod storage;
 mod suite;
 mod target;
 mod watch;
@@ -42,6 +43,7 @@ fn main() -> ExitCode {
         Command::CatchUp(options) => catch_up::run(&options),
         Command::Failover(options) => failover::run(&options),
         Command::Memory(options) => memory::run(&options),
+        Command::Storage(options) => storage::run(&options),
         Command::Suite(options) => suite::run(&options),
         Command::Put(options) => compare::run(&options.into_put()),
         Command::Range(options) => compare::run(&options.into_range()),

@@ -3,6 +3,7 @@
 mod cluster;
 mod run;
 mod shape;
+mod storage;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -14,6 +15,7 @@ use crate::load::{Kind, Load};
 
 pub(crate) use self::cluster::{CatchUp, Event, Failover};
 pub(crate) use self::run::{Run, Spread};
+pub(crate) use self::storage::{Group, Storage};
 
 /// Measure the performance of an etcd cluster, or compare it with another etcd.
 ///
@@ -53,6 +55,8 @@ pub(crate) enum Command {
     CatchUp(CatchUp),
     /// Measure how long writes pause when the leader is killed, stopped, or hands over
     Failover(Failover),
+    /// Measure disk use, disk traffic, starts, compactions and new members with much data
+    Storage(Storage),
     /// Run all loads of docs/benchmarks.md and print the tables as Markdown
     Suite(Suite),
 }

@@ -61,9 +61,17 @@ pub(crate) fn text(comparison: &Comparison) -> String {
 
 /// Returns a Markdown section with a table.
 pub(crate) fn markdown(comparison: &Comparison) -> String {
-    let rows = rows(comparison);
+    let mut text = format!("### {}\n\n{}", comparison.load.describe(), markdown_table(&rows(comparison)));
+    for side in comparison.sides.iter().filter(|side| side.failures() > 0) {
+        text += &format!("\n{}: {} requests **failed**.\n", side.title(), side.failures());
+    }
+    text
+}
+
+/// Returns a Markdown table. The first row has the headings.
+pub(crate) fn markdown_table(rows: &[Vec<String>]) -> String {
     let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
-    let mut text = format!("### {}\n\n", comparison.load.describe());
+    let mut text = String::new();
     for (index, row) in rows.iter().enumerate() {
         text += &line(row);
         if index == 0 {
@@ -71,9 +79,6 @@ pub(crate) fn markdown(comparison: &Comparison) -> String {
                 (0..row.len()).map(|cell| if cell == 0 { "---" } else { "--:" }.to_owned()).collect();
             text += &line(&rules);
         }
-    }
-    for side in comparison.sides.iter().filter(|side| side.failures() > 0) {
-        text += &format!("\n{}: {} requests **failed**.\n", side.title(), side.failures());
     }
     text
 }

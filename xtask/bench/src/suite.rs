@@ -1,6 +1,6 @@
 //! Measures the loads of docs/benchmarks.md and prints one Markdown table for each.
 
-use crate::compare::{self, Comparison};
+use crate::compare;
 use crate::load::{Kind, Load};
 use crate::options::{Spread, Suite};
 use crate::report;
@@ -16,7 +16,10 @@ pub(crate) fn run(options: &Suite) -> anyhow::Result<()> {
         }
         comparisons.push(compare::measure(&load, &run)?);
     }
-    print!("{}", page(&comparisons, &command(std::env::args().skip(1))));
+    print!("{}", heading());
+    for comparison in &comparisons {
+        print!("\n{}", report::markdown(comparison));
+    }
     compare::write_json(&options.run, &comparisons)
 }
 
@@ -59,17 +62,13 @@ pub(crate) fn loads(total: u64) -> [Load; 8] {
     ]
 }
 
-fn page(comparisons: &[Comparison], command: &str) -> String {
-    let mut text = format!("Measured with `{command}` on {}.\n", machine());
-    for comparison in comparisons {
-        text += &format!("\n{}", report::markdown(comparison));
-    }
-    text
+/// Returns the first line of a page of results: the command of this process, and the machine.
+pub(crate) fn heading() -> String {
+    heading_of(&std::env::args().skip(1).collect::<Vec<_>>())
 }
 
-fn command(words: impl Iterator<Item = String>) -> String {
-    let words: Vec<_> = words.collect();
-    format!("cargo xtask bench {}", words.join(" "))
+fn heading_of(arguments: &[String]) -> String {
+    format!("Measured with `cargo xtask bench {}` on {}.\n", arguments.join(" "), machine())
 }
 
 /// Describes the processors and the kernel, because absolute numbers depend on them.
@@ -106,8 +105,7 @@ mod tests {
 
     #[test]
     fn the_page_begins_with_the_command() {
-        let command = command(["suite", "--total", "5"].map(str::to_owned).into_iter());
-        let page = page(&[], &command);
+        let page = heading_of(&["suite", "--total", "5"].map(str::to_owned));
         assert!(page.starts_with("Measured with `cargo xtask bench suite --total 5` on "), "{page}");
     }
 }

@@ -151,7 +151,7 @@ impl Target {
 }
 
 /// Returns the last two parts of a path, such as `bin/etcd` or `release/etcd`.
-fn label(binary: &Path) -> String {
+pub(crate) fn label(binary: &Path) -> String {
     let names: Vec<_> = binary.iter().collect();
     let last: PathBuf = names[names.len().saturating_sub(2)..].iter().collect();
     last.display().to_string()
