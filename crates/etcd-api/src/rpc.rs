@@ -153,6 +153,7 @@ macro_rules! with_table { ($user:ident) => { $user! {
         Snapshot          server_stream  Admin  -        handle_stream::<Snapshot>    ["/v3/maintenance/snapshot"];
         MoveLeader        unary          Admin  -        handle::<MoveLeaderRequest>  ["/v3/maintenance/transfer-leadership"];
         Downgrade         unary          Admin  -        handle::<DowngradeRequest>   ["/v3/maintenance/downgrade"];
+        Usage             unary          Admin  -        handle::<UsageRequest>       ["/v3/maintenance/usage"];
     }
 
     "etcdserverpb.Watch" {

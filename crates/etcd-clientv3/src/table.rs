@@ -78,6 +78,7 @@ calls! {
     ALARM: AlarmRequest => AlarmResponse, Repeatable "Maintenance/Alarm";
     STATUS: StatusRequest => StatusResponse, Repeatable "Maintenance/Status";
     DEFRAGMENT: DefragmentRequest => DefragmentResponse, Once "Maintenance/Defragment";
+    USAGE: UsageRequest => UsageResponse, Repeatable "Maintenance/Usage";
     HASH_KV: HashKvRequest => HashKvResponse, Repeatable "Maintenance/HashKV";
     MOVE_LEADER: MoveLeaderRequest => MoveLeaderResponse, Repeatable "Maintenance/MoveLeader";
     DOWNGRADE: DowngradeRequest => DowngradeResponse, Once "Maintenance/Downgrade";

@@ -137,6 +137,14 @@ impl Database {
         }
     }
 
+    /// Returns the rows of the file, if it is one of this server.
+    pub fn snapshot(&self) -> Option<&Snapshot> {
+        match &self.file {
+            Opened::Go(..) => None,
+            Opened::Rust(snapshot, _) => Some(snapshot),
+        }
+    }
+
     /// Returns the index of the last applied entry.
     ///
     /// # Errors

@@ -1,6 +1,6 @@
 //! The errors. Each operation has its own type.
 
-use etcd_storage::ReadError;
+use etcd_storage::{ReadError, SnapshotError};
 
 /// A read failed.
 #[derive(Debug, thiserror::Error)]
@@ -38,6 +38,18 @@ pub enum RangeError {
     /// The storage could not be read.
     #[error("could not read the key space")]
     Storage(#[from] ReadError),
+}
+
+/// The usage could not be counted.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum UsageError {
+    /// The storage could not be pinned.
+    #[error("could not take a snapshot of the key space")]
+    Snapshot(#[from] SnapshotError),
+    /// The rows could not be read.
+    #[error(transparent)]
+    Range(#[from] RangeError),
 }
 
 /// An operation of a write transaction failed and has changed nothing.

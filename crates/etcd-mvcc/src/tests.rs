@@ -10,6 +10,7 @@ mod pages;
 mod range;
 mod reader;
 mod txn;
+mod usage;
 mod work;
 
 use std::path::Path;

@@ -66,6 +66,8 @@ pub(crate) struct ServerReplica(Arc<Inner>);
 struct Inner {
     deps: ReplicaDeps,
     hashes: Semaphore,
+    /// Allows one count of the usage at a time, which limits its memory.
+    usage: Arc<Semaphore>,
     /// The duration of reading ranges that are sent in one message: first the failed ones, then the successful ones.
     range_times: [Histogram; 2],
     hash_times: HashTimes,
@@ -108,6 +110,7 @@ impl ServerReplica {
         let inner = Inner {
             deps,
             hashes,
+            usage: Arc::new(Semaphore::new(1)),
             range_times,
             hash_times: HashTimes::default(),
             has_raised_alarm,

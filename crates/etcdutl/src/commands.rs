@@ -3,6 +3,7 @@
 mod convert;
 mod files;
 mod restore;
+mod usage;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -48,6 +49,12 @@ enum Command {
     /// The file is a backup, or the database of a stopped member. Members with the same keys have the same
     /// hash. It is the hash that `etcdctl endpoint hashkv` prints.
     Hashkv(files::HashKv),
+    /// Print which prefixes hold the keys, the bytes and the history
+    ///
+    /// Reads the data directory of a stopped member, or a backup. Sizes are those before compression. The
+    /// history consists of older versions and deletions; a compaction removes it. For a running member, use
+    /// `etcdctl console`.
+    Usage(usage::Arguments),
     /// Remove the unused space from the database of a stopped member
     ///
     /// For a running member, use `etcdctl defrag`.
@@ -93,6 +100,7 @@ impl Cli {
             }
             Command::Convert(arguments) => arguments.run(lock_timeout),
             Command::Hashkv(arguments) => arguments.run(lock_timeout, &self.write_out),
+            Command::Usage(arguments) => arguments.run(lock_timeout, &self.write_out),
             Command::Defrag(arguments) => arguments.run(lock_timeout),
             Command::Migrate(arguments) => arguments.run(lock_timeout),
             Command::Version => {

@@ -1,7 +1,7 @@
 //! `etcdutl`: works on the files of this server and of Go's etcd while no server uses them.
 //!
-//! The commands, options, outputs and exit codes are those of etcdutl 3.7. The command `convert` is new: it
-//! converts a stopped member from Go's etcd to this server, or back.
+//! The commands, options, outputs and exit codes are those of etcdutl 3.7. Two commands are new: `convert`
+//! converts a stopped member from Go's etcd to this server, or back, and `usage` shows what fills a database.
 //!
 //! New files and directories are written completely, synced, and then renamed. If a command is killed, the
 //! old state or the complete result remains.

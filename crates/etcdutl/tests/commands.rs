@@ -66,6 +66,25 @@ fn the_status_is_printed_in_every_format() {
 }
 
 #[test]
+fn a_backup_and_its_restored_member_have_the_same_usage() {
+    let printed = ok(&["usage", BACKUP, "-w", "json"]);
+    let usage: serde_json::Value = serde_json::from_str(&printed).unwrap();
+    assert_eq!([&usage["revision"], &usage["total"]["keys"]], [43, 40], "as in the status: {usage}");
+    let scratch = tempfile::tempdir().unwrap();
+    let data_dir = scratch.path().join("member");
+    restore(&data_dir, &[]);
+    assert_eq!(ok(&["usage", text(&data_dir), "-w", "json"]), printed);
+
+    let total = |more: &[&str]| {
+        let table = ok(&[&["usage", BACKUP], more].concat());
+        let row = table.lines().find(|line| line.contains("total of")).unwrap();
+        row.split('│').nth(2).unwrap().trim().to_owned()
+    };
+    assert_eq!([total(&["--top=1"]), total(&["--prefix=missing"])], ["40", "0"]);
+    check_error(&["usage", BACKUP, "-w", "fields"], 4, "the output formats of usage are table and json");
+}
+
+#[test]
 fn errors_have_the_exit_codes_of_go() {
     let one = "snapshot status requires exactly one argument";
     check_error(&["snapshot", "status"], 128, one);

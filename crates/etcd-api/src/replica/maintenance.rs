@@ -5,7 +5,7 @@ use std::io;
 use async_trait::async_trait;
 use etcd_membership::MemberId;
 use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
-use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest};
+use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest, UsageRequest, UsageResponse};
 
 use crate::Error;
 
@@ -25,6 +25,11 @@ pub trait Maintenance: Send + Sync + 'static {
     /// Returns the hash of all stored data, except the log position of this member.
     async fn hash(&self) -> Result<u32, Error> {
         Err(Error::NotAvailable("Hash"))
+    }
+
+    /// Counts which prefixes hold the keys, the bytes and the history of this member. The header only has the revision.
+    async fn usage(&self, _request: UsageRequest) -> Result<UsageResponse, Error> {
+        Err(Error::NotAvailable("Usage"))
     }
 
     /// Defragments the database of this member. Returns when this is complete, which can take minutes.

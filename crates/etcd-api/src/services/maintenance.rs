@@ -7,6 +7,7 @@ use etcd_proto::etcdserverpb::{
     AlarmMember, AlarmRequest, AlarmResponse, AlarmType, DefragmentRequest, DefragmentResponse,
     DowngradeInfo, DowngradeRequest, DowngradeResponse, HashKvRequest, HashKvResponse, HashRequest,
     HashResponse, MoveLeaderRequest, MoveLeaderResponse, StatusRequest, StatusResponse,
+    UsageRequest, UsageResponse,
 };
 
 use crate::Error;
@@ -65,6 +66,16 @@ impl Unary for HashRequest {
     async fn run(self, call: &Call) -> Result<HashResponse, Error> {
         let hash = call.replica.hash().await?;
         Ok(HashResponse { header: Some(call.header(0)), hash })
+    }
+}
+
+impl Unary for UsageRequest {
+    type Reply = UsageResponse;
+
+    async fn run(self, call: &Call) -> Result<UsageResponse, Error> {
+        let mut response = call.replica.usage(self).await?;
+        call.fill(&mut response.header);
+        Ok(response)
     }
 }
 

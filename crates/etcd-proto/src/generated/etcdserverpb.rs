@@ -899,6 +899,51 @@ pub struct DowngradeInfo {
     #[prost(string, tag = "2")]
     pub target_version: ::prost::alloc::string::String,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct UsageRequest {
+    /// Only keys with this prefix are counted.
+    #[prost(bytes = "bytes", tag = "1")]
+    pub prefix: ::prost::bytes::Bytes,
+    /// Keys are grouped by this number of further levels. Each level ends with a slash.
+    #[prost(uint32, tag = "2")]
+    pub depth: u32,
+    /// The number of prefixes to return, at most 1000. 0 means the maximum.
+    #[prost(uint32, tag = "3")]
+    pub limit: u32,
+}
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct UsageResponse {
+    #[prost(message, optional, tag = "1")]
+    pub header: ::core::option::Option<ResponseHeader>,
+    /// The depth that was used. It is less than the requested one if that has too many prefixes.
+    #[prost(uint32, tag = "2")]
+    pub depth: u32,
+    /// The sum of all prefixes, including those that are not returned.
+    #[prost(message, optional, tag = "3")]
+    pub total: ::core::option::Option<PrefixUsage>,
+    /// The prefixes with the most bytes, including the history, in descending order. A key is only counted in its longest one.
+    #[prost(message, repeated, tag = "4")]
+    pub prefixes: ::prost::alloc::vec::Vec<PrefixUsage>,
+    /// The number of all prefixes.
+    #[prost(uint64, tag = "5")]
+    pub count: u64,
+}
+/// Sizes are those of the encoded pairs of key and value, before compression.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct PrefixUsage {
+    #[prost(bytes = "bytes", tag = "1")]
+    pub prefix: ::prost::bytes::Bytes,
+    /// The existing keys, and the size of their latest versions.
+    #[prost(uint64, tag = "2")]
+    pub keys: u64,
+    #[prost(uint64, tag = "3")]
+    pub bytes: u64,
+    /// Older versions and deletions, which a compaction can remove.
+    #[prost(uint64, tag = "4")]
+    pub history_revisions: u64,
+    #[prost(uint64, tag = "5")]
+    pub history_bytes: u64,
+}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct AuthEnableRequest {}
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
@@ -2160,6 +2205,28 @@ pub mod maintenance_client {
             let mut req = request.into_request();
             req.extensions_mut()
                 .insert(GrpcMethod::new("etcdserverpb.Maintenance", "Downgrade"));
+            self.inner.unary(req, path, codec).await
+        }
+        /// Not in etcd. Counts which prefixes hold the keys, the bytes and the history of this member.
+        pub async fn usage(
+            &mut self,
+            request: impl tonic::IntoRequest<super::UsageRequest>,
+        ) -> std::result::Result<tonic::Response<super::UsageResponse>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/etcdserverpb.Maintenance/Usage",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("etcdserverpb.Maintenance", "Usage"));
             self.inner.unary(req, path, codec).await
         }
     }

@@ -566,6 +566,16 @@ static ETCDSERVERPB_MOVELEADERRESPONSE: Message = Message {
         Field { number: 1, name: "header", json_name: "header", kind: Kind::Message(&ETCDSERVERPB_RESPONSEHEADER), is_repeated: false, oneof: None },
     ],
 };
+static ETCDSERVERPB_PREFIXUSAGE: Message = Message {
+    name: "etcdserverpb.PrefixUsage",
+    fields: &[
+        Field { number: 1, name: "prefix", json_name: "prefix", kind: Kind::Bytes, is_repeated: false, oneof: None },
+        Field { number: 2, name: "keys", json_name: "keys", kind: Kind::Uint64, is_repeated: false, oneof: None },
+        Field { number: 3, name: "bytes", json_name: "bytes", kind: Kind::Uint64, is_repeated: false, oneof: None },
+        Field { number: 4, name: "history_revisions", json_name: "historyRevisions", kind: Kind::Uint64, is_repeated: false, oneof: None },
+        Field { number: 5, name: "history_bytes", json_name: "historyBytes", kind: Kind::Uint64, is_repeated: false, oneof: None },
+    ],
+};
 static ETCDSERVERPB_PUTREQUEST: Message = Message {
     name: "etcdserverpb.PutRequest",
     fields: &[
@@ -711,6 +721,24 @@ static ETCDSERVERPB_TXNRESPONSE: Message = Message {
         Field { number: 1, name: "header", json_name: "header", kind: Kind::Message(&ETCDSERVERPB_RESPONSEHEADER), is_repeated: false, oneof: None },
         Field { number: 2, name: "succeeded", json_name: "succeeded", kind: Kind::Bool, is_repeated: false, oneof: None },
         Field { number: 3, name: "responses", json_name: "responses", kind: Kind::Message(&ETCDSERVERPB_RESPONSEOP), is_repeated: true, oneof: None },
+    ],
+};
+static ETCDSERVERPB_USAGEREQUEST: Message = Message {
+    name: "etcdserverpb.UsageRequest",
+    fields: &[
+        Field { number: 1, name: "prefix", json_name: "prefix", kind: Kind::Bytes, is_repeated: false, oneof: None },
+        Field { number: 2, name: "depth", json_name: "depth", kind: Kind::Uint32, is_repeated: false, oneof: None },
+        Field { number: 3, name: "limit", json_name: "limit", kind: Kind::Uint32, is_repeated: false, oneof: None },
+    ],
+};
+static ETCDSERVERPB_USAGERESPONSE: Message = Message {
+    name: "etcdserverpb.UsageResponse",
+    fields: &[
+        Field { number: 1, name: "header", json_name: "header", kind: Kind::Message(&ETCDSERVERPB_RESPONSEHEADER), is_repeated: false, oneof: None },
+        Field { number: 2, name: "depth", json_name: "depth", kind: Kind::Uint32, is_repeated: false, oneof: None },
+        Field { number: 3, name: "total", json_name: "total", kind: Kind::Message(&ETCDSERVERPB_PREFIXUSAGE), is_repeated: false, oneof: None },
+        Field { number: 4, name: "prefixes", json_name: "prefixes", kind: Kind::Message(&ETCDSERVERPB_PREFIXUSAGE), is_repeated: true, oneof: None },
+        Field { number: 5, name: "count", json_name: "count", kind: Kind::Uint64, is_repeated: false, oneof: None },
     ],
 };
 static ETCDSERVERPB_WATCHCANCELREQUEST: Message = Message {
@@ -904,6 +932,7 @@ pub static METHODS: &[Method] = &[
     Method { path: "/etcdserverpb.Maintenance/Snapshot", request: &ETCDSERVERPB_SNAPSHOTREQUEST, response: &ETCDSERVERPB_SNAPSHOTRESPONSE, streams_requests: false, streams_responses: true },
     Method { path: "/etcdserverpb.Maintenance/MoveLeader", request: &ETCDSERVERPB_MOVELEADERREQUEST, response: &ETCDSERVERPB_MOVELEADERRESPONSE, streams_requests: false, streams_responses: false },
     Method { path: "/etcdserverpb.Maintenance/Downgrade", request: &ETCDSERVERPB_DOWNGRADEREQUEST, response: &ETCDSERVERPB_DOWNGRADERESPONSE, streams_requests: false, streams_responses: false },
+    Method { path: "/etcdserverpb.Maintenance/Usage", request: &ETCDSERVERPB_USAGEREQUEST, response: &ETCDSERVERPB_USAGERESPONSE, streams_requests: false, streams_responses: false },
     Method { path: "/etcdserverpb.Auth/AuthEnable", request: &ETCDSERVERPB_AUTHENABLEREQUEST, response: &ETCDSERVERPB_AUTHENABLERESPONSE, streams_requests: false, streams_responses: false },
     Method { path: "/etcdserverpb.Auth/AuthDisable", request: &ETCDSERVERPB_AUTHDISABLEREQUEST, response: &ETCDSERVERPB_AUTHDISABLERESPONSE, streams_requests: false, streams_responses: false },
     Method { path: "/etcdserverpb.Auth/AuthStatus", request: &ETCDSERVERPB_AUTHSTATUSREQUEST, response: &ETCDSERVERPB_AUTHSTATUSRESPONSE, streams_requests: false, streams_responses: false },

@@ -1,5 +1,6 @@
 //! Maintenance of this member, for the API and for periodic tasks.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -11,7 +12,7 @@ use etcd_membership::MemberId;
 use etcd_mvcc::HashKv;
 use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
 use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
-use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType};
+use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType, UsageRequest, UsageResponse};
 use etcd_storage::{Bucket, DefragmentError, Defragmented, Size, Storage};
 use etcd_telemetry::with_causes;
 use tracing::{info, warn};
@@ -143,6 +144,17 @@ impl Maintenance for ServerReplica {
             Ok(Box::new(Backup::plan(snapshot, version).map_err(internal)?))
         };
         tokio::task::spawn_blocking(pin).await.map_err(|_| Error::Stopped)?
+    }
+
+    async fn usage(&self, request: UsageRequest) -> Result<UsageResponse, Error> {
+        // The count keeps the permit, because it continues if the client disconnects.
+        let permit = Arc::clone(&self.0.usage).acquire_owned().await.map_err(|_| Error::Stopped)?;
+        let store = self.0.store.clone();
+        let count = move || {
+            let _held = permit;
+            store.usage(&request).map_err(internal)
+        };
+        tokio::task::spawn_blocking(count).await.map_err(|_| Error::Stopped)?
     }
 
     async fn move_leader(&self, target: MemberId) -> Result<(), Error> {

@@ -1,8 +1,8 @@
 //! `etcdctl console`: serves a page about the cluster on a loopback port, for a browser on this machine.
 //!
-//! The page sends its requests to this process, which calls the cluster with the user's credentials. The
-//! members need no new API. Other people and sites have no access: the port is on loopback, `access` rejects
-//! requests from other sites, and each call needs the token from the printed URL.
+//! The page sends its requests to this process, which calls the cluster with the user's credentials. Only
+//! the usage needs a call that Go's etcd does not have. Other people and sites have no access: the port is on
+//! loopback, `access` rejects requests from other sites, and each call needs the token from the printed URL.
 
 mod access;
 mod assets;
@@ -16,6 +16,7 @@ mod monitor;
 mod overview;
 mod routes;
 mod tree;
+mod usage;
 mod write;
 
 use std::net::Ipv4Addr;
@@ -31,8 +32,8 @@ use access::Access;
 /// Show the cluster and its keys in a browser
 ///
 /// Prints the URL of a page that only this machine can open, and serves it until Ctrl-C. The page shows
-/// members, problems, keys and leases, and updates them. It uses the credentials of this command, and it
-/// cannot change anything without --allow-writes.
+/// members, problems, keys, leases and what fills the database. It uses the credentials of this command, and
+/// it cannot change anything without --allow-writes.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
     /// Port of the page on 127.0.0.1; 0 selects a free port

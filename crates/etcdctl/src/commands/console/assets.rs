@@ -6,7 +6,7 @@ use axum::response::{IntoResponse as _, Response};
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// Path, content type and content.
-const FILES: [(&str, &str, &str); 14] = [
+const FILES: [(&str, &str, &str); 15] = [
     ("/", "text/html; charset=utf-8", include_str!("page/index.html")),
     ("/icon.svg", "image/svg+xml", include_str!("page/icon.svg")),
     ("/page.css", "text/css; charset=utf-8", include_str!("page/page.css")),
@@ -21,6 +21,7 @@ const FILES: [(&str, &str, &str); 14] = [
     ("/formats.js", SCRIPT, include_str!("page/formats.js")),
     ("/value.js", SCRIPT, include_str!("page/value.js")),
     ("/leases.js", SCRIPT, include_str!("page/leases.js")),
+    ("/usage.js", SCRIPT, include_str!("page/usage.js")),
 ];
 
 pub(super) async fn file(uri: Uri) -> Response {

@@ -20,7 +20,7 @@ use super::access::{self, Access};
 use super::bytes64::Bytes64;
 use super::http_error::HttpError;
 use super::monitor::Monitor;
-use super::{assets, changes, history, key, leases, tree, write};
+use super::{assets, changes, history, key, leases, tree, usage, write};
 
 /// The maximum number of parallel requests. Streams only count until their response begins.
 const MAX_REQUESTS: usize = 32;
@@ -67,6 +67,7 @@ pub(super) fn router(client: Client, access: Access, allows_writes: bool) -> Rou
         .route("/changes", get(watch))
         .route("/leases", get(list_leases))
         .route("/lease", get(lease))
+        .route("/usage", get(count_usage))
         .route("/write", post(change))
         .layer(DefaultBodyLimit::max(MAX_REQUEST_SIZE))
         .layer(GlobalConcurrencyLimitLayer::new(MAX_REQUESTS))
@@ -147,6 +148,19 @@ async fn lease(
     let wrong = |_| HttpError::new(StatusCode::BAD_REQUEST, "the id of a lease must be hexadecimal");
     let id = i64::from_str_radix(&id, 16).map_err(wrong)?;
     Ok(Json(leases::read(&console.client, id, true).await?))
+}
+
+#[derive(Debug, Deserialize)]
+struct Below {
+    prefix: Bytes64,
+    depth: u32,
+}
+
+async fn count_usage(
+    State(console): State<Console>,
+    Query(below): Query<Below>,
+) -> Result<Json<usage::Usage>, HttpError> {
+    Ok(Json(usage::read(&console.client, below.prefix.0, below.depth).await?))
 }
 
 async fn change(

@@ -174,6 +174,7 @@ fn cluster_and_maintenance(peer_url: &str) -> Vec<Row> {
         row("etcdserverpb.Maintenance/Defragment", "", Admin, pb::DefragmentRequest {}),
         row("etcdserverpb.Maintenance/Hash", "", Admin, pb::HashRequest {}),
         row("etcdserverpb.Maintenance/HashKV", "", Admin, pb::HashKvRequest { revision: 0 }),
+        row("etcdserverpb.Maintenance/Usage", "", Admin, pb::UsageRequest::default()),
         row("etcdserverpb.Maintenance/Snapshot", "", Admin, pb::SnapshotRequest {}),
         row(
             "etcdserverpb.Maintenance/MoveLeader",

@@ -93,6 +93,10 @@ fn the_console_shows_changes_of_the_cluster() {
     browser.run("location.hash = '#/leases'");
     browser.wait_for(&format!("document.body.innerText.includes('{lease:x}')"));
 
+    browser.run("location.hash = '#/usage//many/'");
+    browser.wait_for("document.querySelector('h1').innerText.includes('20,000 keys below /many/')");
+    assert_eq!(browser.run("document.querySelectorAll('.usage tbody tr').length"), 50);
+
     browser.run("location.hash = '#/cluster'");
     cluster.kill(1).unwrap();
     browser.wait_for("document.querySelector('[data-state=down] h3')?.innerText === 'infra1'");

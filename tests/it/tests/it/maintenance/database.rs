@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use etcd_client::{Client, CompactionOptions, DeleteOptions, GetOptions};
 use etcd_it::{Ctl, Scratch, cluster, is_go_3_4, runtime, start};
-use etcd_proto::etcdserverpb::HashKvRequest;
 use etcd_proto::etcdserverpb::maintenance_client::MaintenanceClient;
+use etcd_proto::etcdserverpb::{HashKvRequest, UsageRequest};
 
 use crate::load::put_many;
 
@@ -187,4 +187,31 @@ fn members_with_the_same_data_have_the_same_hash() {
         if hashes.iter().all(|hash| *hash == hashes[0]) { Ok(hashes) } else { Err(format!("{hashes:?}")) }
     });
     assert_ne!(hashes.unwrap()[0], 0);
+}
+
+#[test]
+fn the_usage_is_that_of_one_revision_while_clients_write() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: etcd cannot count its usage");
+        return;
+    }
+    let cluster = start(cluster(1));
+    let (runtime, url) = (runtime(), cluster.client_urls().remove(0));
+    let writer = Writer::start(&runtime, url.clone());
+    runtime.block_on(async {
+        let mut client = MaintenanceClient::connect(url).await.unwrap();
+        let mut keys = 0;
+        while keys < 100 {
+            assert!(!writer.task.is_finished());
+            let usage = client.usage(UsageRequest::default()).await.unwrap().into_inner();
+            let total = usage.total.unwrap();
+            keys = total.keys;
+            // Each revision after the first has created one key.
+            assert_eq!(
+                (keys.cast_signed() + 1, total.history_revisions),
+                (usage.header.unwrap().revision, 0)
+            );
+        }
+    });
+    writer.task.abort();
 }

@@ -5,6 +5,7 @@ import { ClusterView } from '/cluster.js';
 import { KeysView } from '/keys.js';
 import { LeasesView } from '/leases.js';
 import { el } from '/text.js';
+import { UsageView } from '/usage.js';
 
 const main = document.getElementById('main');
 const state = document.getElementById('state');
@@ -49,7 +50,7 @@ async function start() {
     main.replaceChildren(el('p', { className: 'notice' }, text));
     return;
   }
-  const views = { cluster: new ClusterView(options), keys: new KeysView(options), leases: new LeasesView() };
+  const views = { cluster: new ClusterView(options), keys: new KeysView(options), leases: new LeasesView(), usage: new UsageView() };
   let current = null;
   const route = () => {
     const [, view = 'cluster', rest = ''] = location.hash.match(/^#\/(\w+)\/?(.*)$/) ?? [];

@@ -1,0 +1,124 @@
+//! Counts which prefixes hold the keys, the bytes and the history.
+
+mod prefixes;
+
+use std::collections::HashMap;
+use std::ops::{Bound, ControlFlow};
+
+use etcd_proto::etcdserverpb::{UsageRequest, UsageResponse};
+use etcd_storage::{Bucket, Snapshot};
+
+use self::prefixes::Prefixes;
+use crate::restore::StoredPair;
+use crate::revision::Change;
+use crate::{RangeError, Store, UsageError};
+
+/// Counts the usage of a key space without a [`Store`], for example of a backup.
+///
+/// Rows must be added in their order. All existing keys below the requested prefix are kept in memory.
+#[derive(Debug)]
+pub struct UsageCounter {
+    prefixes: Prefixes,
+    /// The size of the latest row of each existing key.
+    latest: HashMap<Box<[u8]>, u64>,
+    revision: i64,
+}
+
+/// What is counted of a row. Its value is not needed.
+struct Head<'a> {
+    change: Change,
+    key: &'a [u8],
+    /// The length of the uncompressed row.
+    bytes: u64,
+}
+
+impl Store {
+    /// Returns the prefixes with the most bytes, at the latest revision.
+    ///
+    /// Blocks while it reads all rows, but does not delay writes. Its memory does not grow with the number of keys.
+    ///
+    /// # Errors
+    /// If the storage could not be read, or a compaction could not wait until the end.
+    pub fn usage(&self, request: &UsageRequest) -> Result<UsageResponse, UsageError> {
+        let inner = self.inner();
+        let (view, _pin) = inner.pinned(0);
+        let mut prefixes = Prefixes::new(request);
+        read_heads(&inner.storage.snapshot()?, |Head { change, key, bytes }| {
+            if change.main > view.revision || !prefixes.selects(key) {
+                return;
+            }
+            if inner.index.modified_at(key, view.now()) == Some(change.revision()) {
+                prefixes.add_latest(key, bytes);
+            } else {
+                prefixes.add_history(key, bytes);
+            }
+        })?;
+        view.check_complete(view.now()).map_err(|_| RangeError::Compacted)?;
+        Ok(prefixes.into_response(view.revision))
+    }
+}
+
+impl UsageCounter {
+    /// Begins with no rows.
+    pub fn new(request: &UsageRequest) -> Self {
+        Self { prefixes: Prefixes::new(request), latest: HashMap::new(), revision: 1 }
+    }
+
+    /// Adds a row of the bucket `key`.
+    ///
+    /// # Errors
+    /// If the row is damaged.
+    pub fn add_row(&mut self, row_key: &[u8], row: &[u8]) -> Result<(), RangeError> {
+        Head::of_row(row_key, row).map(|head| self.add(head))
+    }
+
+    /// Adds all rows of a database.
+    ///
+    /// # Errors
+    /// If the database could not be read, or a row is damaged.
+    pub fn add_snapshot(&mut self, snapshot: &Snapshot) -> Result<(), RangeError> {
+        read_heads(snapshot, |head| self.add(head))
+    }
+
+    /// Returns the same counts as [`Store::usage`]. The revision is that of the latest row.
+    pub fn finish(mut self) -> UsageResponse {
+        for (key, bytes) in self.latest {
+            self.prefixes.add_latest(&key, bytes);
+        }
+        self.prefixes.into_response(self.revision)
+    }
+
+    fn add(&mut self, Head { change, key, bytes }: Head<'_>) {
+        self.revision = change.main;
+        if !self.prefixes.selects(key) {
+            return;
+        }
+        let replaced = if change.tombstone {
+            self.prefixes.add_history(key, bytes);
+            self.latest.remove(key)
+        } else {
+            self.latest.insert(key.into(), bytes)
+        };
+        if let Some(bytes) = replaced {
+            self.prefixes.add_history(key, bytes);
+        }
+    }
+}
+
+impl<'a> Head<'a> {
+    fn of_row(row_key: &[u8], row: &'a [u8]) -> Result<Self, RangeError> {
+        let change = Change::from_row_key(row_key).ok_or(RangeError::Damaged { main: 0, sub: 0 })?;
+        let damaged = RangeError::Damaged { main: change.main, sub: change.revision().sub };
+        Ok(Self { change, key: StoredPair::read(row).ok_or(damaged)?.key, bytes: row.len() as u64 })
+    }
+}
+
+/// Visits all revisions in ascending order.
+fn read_heads(snapshot: &Snapshot, mut visit: impl FnMut(Head<'_>)) -> Result<(), RangeError> {
+    let mut outcome = Ok(());
+    snapshot.range(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row_key, row| {
+        outcome = Head::of_row(row_key, row).map(&mut visit);
+        if outcome.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    outcome
+}
