@@ -3,6 +3,9 @@
 /// The duration of syncing the WAL.
 pub(crate) const LOG_SYNC: &str = "etcd_disk_wal_fsync_duration_seconds";
 
+/// The space that the database takes on the disk. Only members that return free space by themselves report it.
+pub(crate) const DISK_SIZE: &str = "etcd_mvcc_db_disk_size_in_bytes";
+
 /// Returns the labels and the value of each sample of a metric.
 fn samples<'a>(page: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, f64)> {
     page.lines().filter_map(move |line| {

@@ -7,7 +7,7 @@ use etcd_proto::etcdserverpb::{Member, StatusResponse};
 use serde::Serialize;
 
 use crate::commands::explain::{Asked, Facts, Finding, Severity, find_problems, is_same, member_id};
-use crate::metrics::{Histogram, LOG_SYNC, sum};
+use crate::metrics::{DISK_SIZE, Histogram, LOG_SYNC, sum};
 
 /// The duration of reads and writes.
 const REQUESTS: &str = "etcd_server_request_duration_seconds";
@@ -48,9 +48,11 @@ struct Row {
     version: String,
     /// The number of entries that the leader has and this member has not applied.
     behind: u64,
+    /// The bytes that count for the quota.
     size: i64,
-    in_use: i64,
     quota: i64,
+    /// The bytes on the disk, after compression. Go's etcd does not report them.
+    on_disk: Option<f64>,
     /// The reason why there are no metrics.
     no_metrics: Option<String>,
     /// The 99th percentile of WAL syncs since the last overview, in milliseconds. `None` if there were none.
@@ -141,13 +143,12 @@ impl Observer {
             version: status.version.clone(),
             behind: newest.saturating_sub(status.raft_applied_index),
             size: status.db_size,
-            in_use: status.db_size_in_use,
             quota: status.db_size_quota,
             read: asked.read.map(|time| time.as_secs_f64() * 1000.0),
             ..row
         };
         match &asked.metrics {
-            Ok(page) => self.measured(row, page),
+            Ok(page) => self.measured(Row { on_disk: sum(page, DISK_SIZE), ..row }, page),
             Err(reason) => Row { no_metrics: Some(reason.clone()), ..row },
         }
     }

@@ -49,6 +49,13 @@ pub(crate) struct Asked {
     pub(super) certificate: Option<Duration>,
 }
 
+impl Asked {
+    /// Returns whether the member is known to return free space by itself after a compaction.
+    pub(super) fn returns_space(&self) -> bool {
+        self.metrics.as_ref().is_ok_and(|page| metrics::sum(page, metrics::DISK_SIZE).is_some())
+    }
+}
+
 impl Facts {
     /// Returns the number of members that respond.
     pub(super) fn responding(&self) -> usize {

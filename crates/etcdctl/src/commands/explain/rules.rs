@@ -189,7 +189,13 @@ fn alarms(facts: &Facts, findings: &mut Vec<Finding>) {
         let (problem, fix) = match AlarmType::try_from(alarm.alarm) {
             Ok(AlarmType::Nospace) => (
                 "is full: the cluster accepts no writes",
-                format!("etcdctl compaction {revision} && etcdctl defrag --cluster && etcdctl alarm disarm"),
+                if needs_defragmentation(facts) {
+                    format!(
+                        "etcdctl compaction {revision} && etcdctl defrag --cluster && etcdctl alarm disarm"
+                    )
+                } else {
+                    format!("etcdctl compaction {revision}")
+                },
             ),
             Ok(AlarmType::Corrupt) => (
                 "has different data than the other members",
@@ -264,16 +270,22 @@ fn quota(facts: &Facts, findings: &mut Vec<Finding>) {
         let problem = format!("has used {percent}% of its {quota}; at 100% the cluster accepts no writes");
         let revision = status.header.map_or(0, |header| header.revision);
         let is_mostly_free = status.db_size_in_use * 2 < status.db_size;
-        let fix = if is_mostly_free {
+        let fix = if is_mostly_free && !asked.returns_space() {
             format!("etcdctl defrag --endpoints={}", asked.endpoint)
         } else {
+            let defragment = if needs_defragmentation(facts) { " && etcdctl defrag --cluster" } else { "" };
             format!(
-                "etcdctl compaction {revision} && etcdctl defrag --cluster; if this is not enough, restart \
-                 the members with a higher --quota-backend-bytes"
+                "etcdctl compaction {revision}{defragment}; if this is not enough, restart the members with a \
+                 higher --quota-backend-bytes"
             )
         };
         findings.push(finding(Warning, facts.name(member_id(status)), problem, fix));
     }
+}
+
+/// Returns whether a member may keep the space that a compaction frees, as Go's etcd does.
+fn needs_defragmentation(facts: &Facts) -> bool {
+    facts.responses().any(|(asked, _)| !asked.returns_space())
 }
 
 fn certificates(facts: &Facts, findings: &mut Vec<Finding>) {

@@ -73,6 +73,21 @@ fn a_healthy_cluster_has_no_problem() {
 }
 
 #[test]
+fn only_members_that_keep_free_space_need_a_defragmentation() {
+    let mut facts = healthy();
+    facts.alarms.push(AlarmMember { member_id: 2, alarm: 1 });
+    status(&mut facts, 1).db_size = 100;
+    let advised = |facts: &Facts| -> Vec<bool> {
+        find_problems(facts).iter().map(|finding| finding.fix.contains("defrag")).collect()
+    };
+    assert_eq!(advised(&facts), [true, true]);
+    for asked in &mut facts.endpoints {
+        asked.metrics = Ok(format!("{} 40\n", crate::metrics::DISK_SIZE));
+    }
+    assert_eq!(advised(&facts), [false, false]);
+}
+
+#[test]
 fn all_problems_are_found() {
     use Severity::{Critical, Warning};
 

@@ -163,10 +163,9 @@ class MemberRow {
     this.#bar.element.classList.toggle('full', used > 0.8);
     this.#bar.element.hidden = !member.quota;
     this.#size.textContent = member.quota ? `${size(member.size)} of ${size(member.quota)}` : size(member.size);
-    const free = member.size - member.in_use;
     this.#progress.textContent = [
       member.behind > IN_STEP ? `${plural(member.behind, 'entry', 'entries')} behind` : 'Up to date',
-      free * 4 > member.size && free > 1e8 && `defrag would free ${size(free)}`,
+      member.on_disk !== null && `${size(member.on_disk)} on disk`,
     ].filter(Boolean).join(' · ');
   }
 }
