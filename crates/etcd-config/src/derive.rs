@@ -42,8 +42,8 @@ pub(crate) fn before_rules(config: &mut Config, from_file: bool) {
     if let Some(flag) = flags::by_name("distributed-tracing-address") {
         or_default(&mut config.tracing.address, flag.default.to_owned());
     }
-    or_default(&mut config.backend_batch_interval, Duration::from_millis(100));
-    or_default(&mut config.backend_batch_limit, 10_000);
+    or_default(&mut config.backend_batch_interval, Duration::from_secs(5));
+    or_default(&mut config.backend_batch_limit, 5_000);
     or_default(&mut config.compaction_batch_limit, 1000);
     or_default(&mut config.compaction_sleep_interval, Duration::from_millis(10));
     or_default(&mut config.watch_progress_notify_interval, Duration::from_secs(600));

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use etcd_apply::records::{self, CLUSTER_VERSION_KEY, Record};
 use etcd_membership::ClusterVersion;
 use etcd_snapshot::{Content, Rows as _};
-use etcd_storage::Bucket;
+use etcd_storage::{Bucket, Compression};
 
 use crate::files::{self, At as _, sync_directory};
 use crate::kept::Kept;
@@ -29,6 +29,8 @@ pub struct Conversion {
     pub version: Option<ClusterVersion>,
     /// Whether to convert a member with v2 keys, which are lost, or of etcd 3.4. Otherwise both are refused.
     pub force: bool,
+    /// Whether large values are compressed, if the new database is one of this server.
+    pub compression: Compression,
     /// The time to wait for a server that is stopping.
     pub lock_timeout: LockTimeout,
     /// Gets the progress.
@@ -56,6 +58,7 @@ pub struct Prepared {
     location: Location,
     from: Kind,
     to: Kind,
+    compression: Compression,
     findings: Findings,
     state: State,
     /// The new rows, until they are written.
@@ -77,7 +80,8 @@ pub(crate) const STEPS: [Step; 4] = [Step::KeepOriginal, Step::WriteDatabase, St
 impl Conversion {
     /// Returns a conversion that keeps the cluster version, loses no data, and does not wait for locks.
     pub fn new(location: Location, to: Kind) -> Self {
-        Self { location, to, version: None, force: false, lock_timeout: LockTimeout::AT_ONCE, reporter: None }
+        let (compression, lock_timeout) = (Compression::default(), LockTimeout::AT_ONCE);
+        Self { location, to, version: None, force: false, compression, lock_timeout, reporter: None }
     }
 
     /// Locks and checks the member. Returns `None` if there is nothing to convert: the member has the new type, or
@@ -119,8 +123,8 @@ impl Conversion {
         })?;
         locks.push(Box::new(directory));
         let content = Some(self.content(database, &state));
-        let location = location.clone();
-        Ok(Some(Prepared { location, from, to: self.to, findings, state, content, _locks: locks }))
+        let (location, to, compression) = (location.clone(), self.to, self.compression);
+        Ok(Some(Prepared { location, from, to, compression, findings, state, content, _locks: locks }))
     }
 
     /// Makes the checks of [`Conversion::prepare`] for a member of Go's etcd, without locks and without any change.
@@ -265,8 +269,8 @@ impl Prepared {
             Step::WriteDatabase => {
                 let content = self.content.take().expect("the database is written once");
                 let path = location.new_database();
-                self.to.write(content, state.mark.index, &path)?;
-                Owner::of(&location.database)?.apply_to_file(&path)?;
+                self.to.write(content, state.mark.index, self.compression, &path)?;
+                Owner::of(&location.database)?.apply_to_database(&path)?;
             }
             Step::MarkLog | Step::WriteSnap if self.to == Kind::Rust || state.mark.index == 0 => {}
             Step::MarkLog => for_go::mark_log(location, state)?,

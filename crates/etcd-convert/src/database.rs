@@ -7,7 +7,7 @@ use std::io::Read as _;
 use std::path::Path;
 
 use etcd_snapshot::{BoltFile, CONSISTENT_INDEX, Content, CopyError, Rows, Visit};
-use etcd_storage::{Bucket, OpenError, Options, Snapshot, Storage, Syncs};
+use etcd_storage::{Bucket, Compression, OpenError, Snapshot};
 
 use crate::files::{self, At as _, FileError};
 use crate::{ConvertError, LockTimeout, lock};
@@ -40,8 +40,7 @@ pub struct Database {
 enum Opened {
     /// The second file handle is for [`Database::lock`].
     Go(etcd_bolt::Database<File>, File),
-    /// The snapshot is the first field, because it must be dropped before the storage.
-    Rust(Snapshot, Storage),
+    Rust(Snapshot),
 }
 
 impl Kind {
@@ -57,14 +56,20 @@ impl Kind {
     }
 
     /// Writes and syncs a database of this type. `applied` is the index of its last entry; for Go's etcd, `content`
-    /// must have the row for it. An existing file is removed first.
+    /// must have the row for it, and `compression` is not used. An existing file is removed first.
     ///
     /// # Errors
     /// If the rows cannot be read, or the file cannot be written.
-    pub fn write(self, content: Content, applied: u64, path: &Path) -> Result<(), ConvertError> {
+    pub fn write(
+        self,
+        content: Content,
+        applied: u64,
+        compression: Compression,
+        path: &Path,
+    ) -> Result<(), ConvertError> {
         files::remove(path)?;
         match self {
-            Self::Rust => _ = content.write_database(path, applied, Syncs::AtEnd)?,
+            Self::Rust => _ = content.write_database(path, applied, compression)?,
             Self::Go => {
                 let planned = BoltFile::plan(content)?;
                 let mut file = files::create(path)?;
@@ -94,13 +99,12 @@ impl Database {
         if Kind::of(path)? != Some(Kind::Rust) {
             return Self::of_go(lock_timeout.wait(path, || Ok(lock::try_lock(path)?))?, path);
         }
-        let storage = lock_timeout.wait(path, || match Storage::open(Options::new(path)) {
-            Ok(storage) => Ok(Some(storage)),
+        let snapshot = lock_timeout.wait(path, || match Snapshot::open(path) {
+            Ok(snapshot) => Ok(Some(snapshot)),
             Err(OpenError::Locked { .. }) => Ok(None),
             Err(error) => Err(error.into()),
         })?;
-        let snapshot = storage.snapshot()?;
-        Ok(Self { file: Opened::Rust(snapshot, storage), reporter: None })
+        Ok(Self { file: Opened::Rust(snapshot), reporter: None })
     }
 
     /// Opens a file of Go's etcd without a lock. If a server writes to it meanwhile, reading can fail.
@@ -152,15 +156,23 @@ impl Database {
     pub fn applied(&self) -> Result<u64, CopyError> {
         match &self.file {
             Opened::Go(file, _) => Ok(file.get_number(Bucket::META, CONSISTENT_INDEX)?.unwrap_or_default()),
-            Opened::Rust(snapshot, _) => Ok(snapshot.consistent_index()),
+            Opened::Rust(snapshot) => Ok(snapshot.consistent_index()),
         }
     }
 
-    /// Returns the size of the file in bytes.
+    /// Returns the compression that a copy in the format of this server should have.
+    pub fn compression(&self) -> Compression {
+        match &self.file {
+            Opened::Go(..) => Compression::default(),
+            Opened::Rust(snapshot) => snapshot.compression(),
+        }
+    }
+
+    /// Returns the approximate size of all rows in bytes.
     fn bytes(&self) -> u64 {
         match &self.file {
             Opened::Go(file, _) => file.bytes(),
-            Opened::Rust(_, storage) => storage.size().total,
+            Opened::Rust(snapshot) => snapshot.bytes(),
         }
     }
 
@@ -171,7 +183,7 @@ impl Database {
     pub fn lock(&self) -> std::io::Result<Box<dyn Any>> {
         Ok(match &self.file {
             Opened::Go(_, file) => Box::new(file.try_clone()?),
-            Opened::Rust(_, storage) => Box::new(storage.clone()),
+            Opened::Rust(snapshot) => Box::new(snapshot.clone()),
         })
     }
 }
@@ -180,7 +192,14 @@ impl Rows for Database {
     fn buckets(&self) -> Result<Vec<String>, CopyError> {
         match &self.file {
             Opened::Go(file, _) => Rows::buckets(file),
-            Opened::Rust(snapshot, _) => snapshot.buckets(),
+            Opened::Rust(snapshot) => snapshot.buckets(),
+        }
+    }
+
+    fn read_lengths(&self, bucket: &str, visit: &mut Visit<'_>) -> Result<(), CopyError> {
+        match &self.file {
+            Opened::Go(..) => self.read(bucket, visit),
+            Opened::Rust(snapshot) => snapshot.read_lengths(bucket, visit),
         }
     }
 
@@ -196,7 +215,7 @@ impl Rows for Database {
         };
         match &self.file {
             Opened::Go(file, _) => file.read(bucket, &mut visit),
-            Opened::Rust(snapshot, _) => snapshot.read(bucket, &mut visit),
+            Opened::Rust(snapshot) => snapshot.read(bucket, &mut visit),
         }
     }
 }

@@ -94,9 +94,6 @@ pub enum ConvertError {
     /// A database of this server cannot be opened.
     #[error(transparent)]
     Storage(#[from] etcd_storage::OpenError),
-    /// A database of this server cannot be read.
-    #[error(transparent)]
-    Snapshot(#[from] etcd_storage::SnapshotError),
     /// The rows cannot be copied, or the members in them are outdated.
     #[error(transparent)]
     Copy(#[from] CopyError),

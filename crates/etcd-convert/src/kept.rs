@@ -59,6 +59,7 @@ pub(crate) fn parts(location: &Location) -> Result<Vec<Part>, FileError> {
     };
     let mut parts = vec![part("snap", location.database.clone(), false)];
     parts.extend(location.snapshots()?.into_iter().map(|path| part("snap", path, false)));
+    parts.extend(location.value_segments()?.into_iter().map(|path| part("snap/values", path, false)));
     let newest_first = location.segments()?.into_iter().rev().enumerate();
     parts.extend(newest_first.map(|(age, path)| part("wal", path, age == 0)));
     Ok(parts)
@@ -77,7 +78,8 @@ impl Kept<'_> {
     pub(crate) fn create(&self) -> Result<(), FileError> {
         let path = self.path();
         let seal = path.join("wal").join(SEAL);
-        let directories = [path.clone(), path.join("wal"), seal.clone(), path.join("snap")];
+        let mut directories = vec![path.clone(), path.join("wal"), seal.clone(), path.join("snap")];
+        directories.extend((self.kind == Kind::Rust).then(|| path.join("snap/values")));
         for directory in &directories {
             DirBuilder::new().mode(0o700).create(directory).at("create", directory)?;
         }
@@ -95,6 +97,9 @@ impl Kept<'_> {
     /// Gives the directory its final name, which it returns. The database must have been replaced: until then, the
     /// old server would also change the kept one.
     pub(crate) fn finish(&self) -> Result<PathBuf, FileError> {
+        if self.kind == Kind::Rust {
+            self.location.remove_values()?;
+        }
         let path = self.path();
         // With milliseconds, so that a conversion can be repeated at once.
         let format = format_description!("[year][month][day]-[hour][minute][second].[subsecond digits:3]");
@@ -108,6 +113,9 @@ impl Kept<'_> {
     /// Removes the files of a conversion that has not replaced the database.
     pub(crate) fn discard(&self) -> Result<(), FileError> {
         files::remove(&self.location.new_database())?;
+        if self.kind == Kind::Go {
+            self.location.remove_values()?;
+        }
         let path = self.path();
         if self.exists()? { fs::remove_dir_all(&path).at("remove", &path) } else { Ok(()) }
     }

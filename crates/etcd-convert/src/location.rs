@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::files::{self, FileError};
+use etcd_storage::{SEGMENT_SUFFIX, values_directory};
+
+use crate::files::{self, At as _, FileError};
 use crate::{ConvertError, Kind, SEAL};
 
 /// The paths of a member. They are the same for both servers.
@@ -69,6 +71,21 @@ impl Location {
     /// Returns the segments of the log, oldest first.
     pub(crate) fn segments(&self) -> Result<Vec<PathBuf>, FileError> {
         files::list(&self.wal, &[".wal"])
+    }
+
+    /// Returns the files with the large values of this server's databases.
+    pub(crate) fn value_segments(&self) -> Result<Vec<PathBuf>, FileError> {
+        files::list(&values_directory(&self.database), &[SEGMENT_SUFFIX])
+    }
+
+    /// Removes these files and their directory. The database must be one of Go's etcd.
+    pub(crate) fn remove_values(&self) -> Result<(), FileError> {
+        let directory = values_directory(&self.database);
+        self.value_segments()?.iter().try_for_each(|path| files::remove(path))?;
+        if directory.is_symlink() || !files::exists(&directory)? {
+            return Ok(());
+        }
+        std::fs::remove_dir(&directory).at("remove", &directory)
     }
 
     /// Returns the snapshots of Go's etcd, and received databases that are not in use.

@@ -51,6 +51,33 @@ impl Owner {
         }
     }
 
+    /// Like [`Self::apply_to_file`] for a new database, and for the large values beside it.
+    ///
+    /// # Errors
+    /// If the owner cannot be changed.
+    pub fn apply_to_database(self, path: &Path) -> Result<(), FileError> {
+        let values = etcd_storage::values_directory(path);
+        if geteuid().is_root() && values.is_dir() && !values.is_symlink() {
+            self.apply_to_values(&values).at("change the owner of", &values)?;
+        }
+        self.apply_to_file(path)
+    }
+
+    /// Opens each file by its name in the open directory, so that no link is followed.
+    fn apply_to_values(self, path: &Path) -> io::Result<()> {
+        let flags = OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::NONBLOCK;
+        let directory = File::from(rustix::fs::open(path, flags | OFlags::DIRECTORY, Mode::empty())?);
+        for entry in Dir::read_from(&directory)? {
+            let entry = entry?;
+            if entry.file_name().to_bytes().ends_with(etcd_storage::SEGMENT_SUFFIX.as_bytes()) {
+                self.apply(&openat(&directory, entry.file_name(), flags, Mode::empty())?.into())?;
+            }
+        }
+        // A group that may read the files must be able to search their directory.
+        let search = (self.group_access & 0o040) >> 2;
+        Self { group_access: self.group_access | search, ..self }.apply(&directory)
+    }
+
     /// Gives a copy the owner of its original. Both are open, so neither can be replaced by a link meanwhile.
     pub(crate) fn copy(original: &File, copy: &File) -> io::Result<()> {
         if !geteuid().is_root() {

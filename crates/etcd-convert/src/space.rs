@@ -38,7 +38,7 @@ pub(crate) fn check(location: &Location, database: &Database) -> Result<u64, Con
 fn new_database(database: &Database) -> Result<u64, ConvertError> {
     let mut bytes = 0;
     for bucket in Bucket::ALL {
-        database.read(bucket.name(), &mut |key, value| {
+        database.read_lengths(bucket.name(), &mut |key, value| {
             let row = (key.len() + value.len()) as u64 + ROW_OVERHEAD;
             bytes += if row <= SMALL_ROW { row + row / 4 } else { 2 * row };
             Ok(())

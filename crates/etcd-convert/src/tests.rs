@@ -81,7 +81,7 @@ impl Stopped {
         }
         change(&mut content);
         fs::create_dir(&location.snap).unwrap();
-        Kind::Go.write(content, APPLIED, &location.database).unwrap();
+        Kind::Go.write(content, APPLIED, etcd_storage::Compression::None, &location.database).unwrap();
         Self { root, location }
     }
 
@@ -230,7 +230,9 @@ fn only_a_database_without_entries_needs_no_log() {
     let stopped = Stopped::new();
     fs::remove_dir_all(&stopped.location.wal).unwrap();
     assert!(matches!(stopped.rejection(), ConvertError::NoLog { .. }));
-    Kind::Go.write(Content::new(NoRows), 0, &stopped.location.database).unwrap();
+    Kind::Go
+        .write(Content::new(NoRows), 0, etcd_storage::Compression::None, &stopped.location.database)
+        .unwrap();
     stopped.convert(Kind::Rust);
     assert_eq!(stopped.location.kind().unwrap(), Some(Kind::Rust));
 }

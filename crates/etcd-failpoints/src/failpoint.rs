@@ -3,7 +3,7 @@
 /// Defines the enum and its names, so that a place is written only once.
 macro_rules! places {
     ($($(#[doc = $doc:literal])+ $variant:ident = $name:literal,)+) => {
-        /// A place in the code. The names are those of etcd.
+        /// A place in the code. Most names are those of etcd.
         ///
         /// # Source
         /// The `gofail` comments below etcd's `server/`.
@@ -79,6 +79,14 @@ places! {
     DefragdbFail = "defragdbFail",
     /// The copy is complete, and about to replace the database.
     DefragBeforeRename = "defragBeforeRename",
+    /// The copy has replaced the database. The segments that it has emptied still exist. Not in etcd.
+    DefragAfterRename = "defragAfterRename",
+    /// Large values are written to a segment, but not synced. An error is treated as a disk error. Not in etcd.
+    SegmentBeforeSync = "segmentBeforeSync",
+    /// They are synced, but no commit points to them yet. Not in etcd.
+    SegmentAfterSync = "segmentAfterSync",
+    /// A database of an older format is converted, and about to be replaced. Not in etcd.
+    UpgradeBeforeRename = "upgradeBeforeRename",
     /// The record of a scheduled compaction is about to be written.
     CompactBeforeCommitScheduledCompact = "compactBeforeCommitScheduledCompact",
     /// The record of a scheduled compaction is written. The compaction has not begun.

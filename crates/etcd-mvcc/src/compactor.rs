@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use etcd_failpoints::{Failpoint, reach};
-use etcd_storage::{Batch, Bucket};
+use etcd_storage::{Batch, Bucket, Row};
 use tracing::{info, warn};
 
 use crate::hash::Hasher;
@@ -105,6 +105,7 @@ fn trim_index(inner: &Inner, job: &Job) -> Result<(Vec<Change>, bool), Stopped> 
 }
 
 /// Removes the rows of `dropped`. Returns the hash of all rows up to the compacted revision before the removal.
+/// Large values are not read.
 fn remove_rows(inner: &Inner, job: &Job, dropped: &[Change], any_kept: bool) -> Result<HashKv, Stopped> {
     let mut hasher = Hasher::new(job.previous, job.revision);
     let mut dropped = dropped.iter().copied().peekable();
@@ -119,25 +120,24 @@ fn remove_rows(inner: &Inner, job: &Job, dropped: &[Change], any_kept: bool) -> 
         let mut is_complete = true;
         let start = last.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
         let mut newest = None;
-        let visit = |key: &[u8], value: &[u8]| {
+        let visit = |row: &Row<'_>| {
             if scanned >= limit.saturating_mul(SCAN_FACTOR) || batch.len() >= limit {
                 is_complete = false;
-                return ControlFlow::Break(());
+                return Ok(ControlFlow::Break(()));
             }
             scanned += 1;
-            if let Some(row) = Change::from_row_key(key) {
-                while dropped.next_if(|change| *change < row).is_some() {}
-                let is_dropped = dropped.next_if_eq(&row).is_some();
+            if let Some(change) = Change::from_row_key(row.key()) {
+                while dropped.next_if(|dropped| *dropped < change).is_some() {}
+                let is_dropped = dropped.next_if_eq(&change).is_some();
                 if is_dropped {
-                    batch.delete(Bucket::KEY, row.row_key());
+                    batch.delete(Bucket::KEY, change.row_key());
                 }
-                hasher.row(row, key, value, !is_dropped || !any_kept);
+                hasher.add(change, !is_dropped || !any_kept, |hash| row.extend_checksum(hash));
             }
-            newest = Some(key.to_vec());
-            ControlFlow::Continue(())
+            newest = Some(row.key().to_vec());
+            Ok(ControlFlow::Continue(()))
         };
-        let read = inner.storage.range(Bucket::KEY, start, Bound::Excluded(&end), visit);
-        read.map_err(|error| Stopped::Read(error.into()))?;
+        inner.storage.scan(Bucket::KEY, start, Bound::Excluded(&end), visit).map_err(Stopped::Read)?;
         reach(if is_complete {
             Failpoint::CompactBeforeSetFinishedCompact
         } else {
@@ -154,6 +154,8 @@ fn remove_rows(inner: &Inner, job: &Job, dropped: &[Change], any_kept: bool) -> 
             Failpoint::CompactAfterCommitBatch
         });
         if is_complete {
+            // The commit frees the space, and makes the size for the quota fall.
+            inner.storage.commit().map_err(Stopped::Write)?;
             inner.queue.finish(job.revision);
             return Ok(hasher.finish());
         }

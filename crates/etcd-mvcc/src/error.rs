@@ -36,7 +36,7 @@ pub enum RangeError {
     #[error("the answer is not wanted any more")]
     Abandoned,
     /// The storage could not be read.
-    #[error("could not read the key space")]
+    #[error(transparent)]
     Storage(#[from] ReadError),
 }
 

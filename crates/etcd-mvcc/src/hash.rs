@@ -70,18 +70,17 @@ impl Hasher {
         Self { hash: crc32c::crc32c(Bucket::KEY.name().as_bytes()), compacted, revision }
     }
 
-    /// Adds a row. Rows below the compacted revision only count if `kept` is set.
+    /// Adds a row. `extend` continues a CRC-32C with its key and value. Rows below the compacted revision only count if `kept` is set.
     ///
     /// A tombstone at the compacted revision never counts, because some versions of etcd remove it and others
     /// do not.
-    pub(crate) fn row(&mut self, change: Change, key: &[u8], value: &[u8], kept: bool) {
+    pub(crate) fn add(&mut self, change: Change, kept: bool, extend: impl FnOnce(u32) -> u32) {
         let is_old = change.main <= self.compacted;
         let is_last_tombstone = change.tombstone && change.main == self.compacted;
         if change.main > self.revision || (is_old && !kept) || is_last_tombstone {
             return;
         }
-        self.hash = crc32c::crc32c_append(self.hash, key);
-        self.hash = crc32c::crc32c_append(self.hash, value);
+        self.hash = extend(self.hash);
     }
 
     pub(crate) fn finish(self) -> HashKv {
@@ -89,7 +88,8 @@ impl Hasher {
     }
 }
 
-/// Computes the hash of all rows up to `revision`. Revision 0 means the latest one.
+/// Computes the hash of all rows up to `revision`. Revision 0 means the latest one. Large values are not read: their
+/// stored checksums give the same result.
 ///
 /// # Source
 /// etcd `server/storage/mvcc/kvstore.go` hashByRev.
@@ -110,34 +110,18 @@ pub(crate) fn hash_kv(inner: &Inner, revision: i64) -> Result<HashKv, RangeError
     let revision = if revision == 0 { view.revision } else { revision };
     let any_live = inner.index.any_at(revision);
     let mut hasher = Hasher::new(compacted, revision);
-    let mut damaged = None;
-    inner.storage.range(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |key, value| {
-        let Some(change) = Change::from_row_key(key) else {
-            damaged = Some((0, 0));
-            return ControlFlow::Break(());
-        };
+    inner.storage.scan(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row| {
+        let change = Change::from_row_key(row.key()).ok_or(RangeError::Damaged { main: 0, sub: 0 })?;
         if change.main > revision {
-            return ControlFlow::Break(());
+            return Ok(ControlFlow::Break(()));
         }
-        let kept = if change.main <= compacted && any_live {
-            match StoredPair::read(value) {
-                Some(head) => {
-                    inner.index.modified_at(head.key, Revision::end_of(revision)) == Some(change.revision())
-                }
-                None => {
-                    damaged = Some((change.main, change.revision().sub));
-                    return ControlFlow::Break(());
-                }
-            }
-        } else {
-            true
+        let kept = change.main > compacted || !any_live || {
+            let key = StoredPair::of(change, row.head())?.key;
+            inner.index.modified_at(key, Revision::end_of(revision)) == Some(change.revision())
         };
-        hasher.row(change, key, value, kept);
-        ControlFlow::Continue(())
+        hasher.add(change, kept, |hash| row.extend_checksum(hash));
+        Ok::<_, RangeError>(ControlFlow::Continue(()))
     })?;
-    if let Some((main, sub)) = damaged {
-        return Err(RangeError::Damaged { main, sub });
-    }
     if revision > 0 {
         view.check_complete(Revision::end_of(revision)).map_err(|_| RangeError::Compacted)?;
     }

@@ -49,7 +49,7 @@ pub fn hash_rows<E: From<RangeError>>(
     read(Bucket::KEY, &mut |key, value| {
         let change = change(key)?;
         let kept = change.main > compacted || live.needs(change, value)?;
-        hasher.row(change, key, value, kept);
+        hasher.add(change, kept, |hash| [key, value].into_iter().fold(hash, crc32c::crc32c_append));
         Ok(())
     })?;
     Ok(hasher.finish())
@@ -69,7 +69,7 @@ impl LiveKeys {
             if change.main > revision {
                 return Ok(());
             }
-            let key = head(change, value)?.key;
+            let key = StoredPair::of(change, value)?.key;
             if change.tombstone {
                 live.remove(key);
             } else if let Some(newest) = live.get_mut(key) {
@@ -84,14 +84,10 @@ impl LiveKeys {
 
     /// Returns whether a compaction at this revision keeps the row. If no key exists, etcd keeps all rows.
     fn needs(&self, change: Change, value: &[u8]) -> Result<bool, RangeError> {
-        Ok(self.0.is_empty() || self.0.get(head(change, value)?.key) == Some(&change.revision()))
+        Ok(self.0.is_empty() || self.0.get(StoredPair::of(change, value)?.key) == Some(&change.revision()))
     }
 }
 
 fn change(key: &[u8]) -> Result<Change, RangeError> {
     Change::from_row_key(key).ok_or(RangeError::Damaged { main: 0, sub: 0 })
-}
-
-fn head(change: Change, value: &[u8]) -> Result<StoredPair<'_>, RangeError> {
-    StoredPair::read(value).ok_or(RangeError::Damaged { main: change.main, sub: change.revision().sub })
 }

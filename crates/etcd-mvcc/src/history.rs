@@ -6,7 +6,7 @@ use bytes::Bytes;
 use etcd_proto::mvccpb::event::EventType;
 use etcd_proto::mvccpb::{Event, KeyValue};
 use etcd_proto::prost::Message as _;
-use etcd_storage::Bucket;
+use etcd_storage::{Bucket, Row};
 
 use crate::restore::StoredPair;
 use crate::revision::{Change, Revision};
@@ -107,43 +107,37 @@ impl<F: FnMut(&[u8]) -> bool> Reader<F> {
         let row_key = |main| Revision { main, sub: 0 }.row_key();
         let (first, end) = (row_key(start), row_key(end));
         let mut left = None;
-        let mut damaged = None;
-        inner.storage.range(Bucket::KEY, Bound::Included(&first), Bound::Excluded(&end), |key, row| {
-            let Some(change) = Change::from_row_key(key) else { return ControlFlow::Continue(()) };
+        inner.storage.scan(Bucket::KEY, Bound::Included(&first), Bound::Excluded(&end), |row| {
+            let Some(change) = Change::from_row_key(row.key()) else { return Ok(ControlFlow::Continue(())) };
             if change.main != self.last && self.is_full() {
                 left = Some(change.main);
-                return ControlFlow::Break(());
+                return Ok(ControlFlow::Break(()));
             }
             self.last = change.main;
             self.rows += 1;
-            if self.take(change, row).is_none() {
-                damaged = Some(change.revision());
-                return ControlFlow::Break(());
-            }
-            ControlFlow::Continue(())
+            self.take(change, row).map(ControlFlow::Continue)
         })?;
-        match damaged {
-            Some(Revision { main, sub }) => Err(RangeError::Damaged { main, sub }),
-            None => Ok(left),
-        }
+        Ok(left)
     }
 
-    fn take(&mut self, change: Change, row: &[u8]) -> Option<()> {
-        let head = StoredPair::read(row)?;
+    /// Adds the event of a row if its key is wanted. Only then is a large value read.
+    fn take(&mut self, change: Change, row: &Row<'_>) -> Result<(), RangeError> {
+        let head = StoredPair::of(change, row.head())?;
         if !(self.wanted)(head.key) {
-            return Some(());
+            return Ok(());
         }
-        self.bytes += row.len();
+        self.bytes += row.value_len();
         let event = if change.tombstone {
             let key = Bytes::copy_from_slice(head.key);
             let pair = KeyValue { key, mod_revision: change.main, ..KeyValue::default() };
             Event { r#type: EventType::Delete as i32, kv: Some(pair), prev_kv: None }
         } else {
-            let pair = KeyValue::decode(Bytes::copy_from_slice(row)).ok()?;
+            let Revision { main, sub } = change.revision();
+            let pair = KeyValue::decode(row.to_bytes()?).map_err(|_| RangeError::Damaged { main, sub })?;
             Event { r#type: EventType::Put as i32, kv: Some(pair), prev_kv: None }
         };
         self.events.push(event);
-        Some(())
+        Ok(())
     }
 
     fn is_full(&self) -> bool {

@@ -9,9 +9,9 @@ use etcd_proto::prost::encoding::{WireType, decode_key, decode_varint, skip_fiel
 use etcd_storage::{Bucket, Storage};
 use tracing::info;
 
-use crate::OpenError;
 use crate::index::{Loader, Tree};
 use crate::revision::{Change, Revision};
+use crate::{OpenError, RangeError};
 
 /// The key of the latest requested compaction.
 pub(crate) const SCHEDULED: &str = "scheduledCompactRev";
@@ -34,7 +34,7 @@ pub(crate) struct Restored {
     pub(crate) leases: Vec<(Bytes, i64)>,
 }
 
-/// Reads all rows.
+/// Reads all rows, without their large values.
 ///
 /// # Source
 /// etcd `server/storage/mvcc/kvstore.go` restore.
@@ -44,27 +44,17 @@ pub(crate) fn restore(storage: &Storage) -> Result<Restored, OpenError> {
     let mut loader = Loader::default();
     let mut leases = HashMap::new();
     let mut newest = 1;
-    let mut bad = None;
-    storage.range(
-        Bucket::KEY,
-        Bound::Unbounded,
-        Bound::Unbounded,
-        |key, value| match Change::from_row_key(key).zip(StoredPair::read(value)) {
+    storage.scan(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row| {
+        match Change::from_row_key(row.key()).zip(StoredPair::read(row.head())) {
             Some((change, head)) if change.main <= MAX_REVISION && head.is_valid() => {
                 newest = newest.max(change.main);
                 track_lease(&mut leases, change, &head);
                 loader.add(head.key, change, head.created, head.version);
-                ControlFlow::Continue(())
+                Ok(ControlFlow::Continue(()))
             }
-            _ => {
-                bad = Some(key.to_vec());
-                ControlFlow::Break(())
-            }
-        },
-    )?;
-    if let Some(key) = bad {
-        return Err(OpenError::Row { bucket: Bucket::KEY.name(), key });
-    }
+            _ => Err(OpenError::Row { bucket: Bucket::KEY.name(), key: row.key().to_vec() }),
+        }
+    })?;
     // The latest row may have been a tombstone that was removed by a compaction.
     let current = newest.max(finished).max(scheduled);
     let tree = loader.finish();
@@ -107,6 +97,11 @@ impl<'a> StoredPair<'a> {
     fn is_valid(&self) -> bool {
         let counts = 0..=MAX_REVISION;
         counts.contains(&self.created) && counts.contains(&self.version)
+    }
+
+    /// Decodes the row of a change, or its head.
+    pub(crate) fn of(change: Change, row: &'a [u8]) -> Result<Self, RangeError> {
+        Self::read(row).ok_or(RangeError::Damaged { main: change.main, sub: change.revision().sub })
     }
 
     /// Decodes an `mvccpb.KeyValue`. Returns `None` if it is not valid.

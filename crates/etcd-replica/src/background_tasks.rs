@@ -11,6 +11,7 @@ use crate::compaction::automatic::compact_automatically;
 use crate::corruption::checker::Checker;
 use crate::engine::Engine;
 use crate::quota::watch_quota;
+use crate::reclaim::reclaim_space;
 use crate::v2::expiry::expire_v2_keys;
 
 /// The options of the background tasks.
@@ -49,6 +50,7 @@ impl Engine {
         let (options, replica) = (&self.tasks, || self.replica.clone());
         let mut tasks = JoinSet::new();
         tasks.spawn(watch_quota(replica()));
+        tasks.spawn(reclaim_space(self.storage.clone()));
         tasks.spawn(compact_automatically(options.retention, replica()));
         tasks.spawn(expire_v2_keys(self.log.raft.clone(), self.v2_keys.clone(), replica()));
         tasks.spawn(Arc::clone(&self.leases).expire());

@@ -50,7 +50,7 @@ pub struct Engine {
     /// The latest reason why the cluster may refuse this member.
     mismatch: Arc<watch::Sender<Option<Mismatch>>>,
     hub: Hub,
-    storage: Storage,
+    pub(crate) storage: Storage,
 }
 
 /// The engine cannot start.
@@ -92,6 +92,7 @@ impl Engine {
             cluster.clone(),
             identity.initial.members().cloned().collect(),
             snap_dir.clone(),
+            storage.compression(),
             Arc::clone(&mismatch),
             ReceiveTimes::register(registry),
         );

@@ -19,6 +19,7 @@ mod errors;
 mod log;
 mod machine;
 mod peers;
+mod reclaim;
 mod replica;
 mod response_limits;
 mod spans;

@@ -89,6 +89,10 @@ impl StateMachine for ReplicatedMachine {
         self.storage.durable_index()
     }
 
+    fn request_durability(&self) {
+        self.storage.commit_soon();
+    }
+
     fn snapshot_for(&mut self, to: u64) -> Result<(SnapshotMetadata, PinnedState), Stop> {
         let metadata = SnapshotMetadata {
             conf_state: self.machine.conf_state().cloned(),

@@ -5,19 +5,15 @@ pub(crate) mod limit;
 pub(crate) mod rewrites;
 
 use std::convert::Infallible;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use etcd_api::Maintenance as _;
 use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
 use tracing::{info, warn};
 
 use crate::replica::ServerReplica;
 
-/// The interval of the checks. The size changes with each commit of the database, about ten times per second.
+/// The interval of the checks.
 const INTERVAL: Duration = Duration::from_millis(500);
-
-/// The minimum time between two defragmentations of this task.
-const DEFRAGMENT_PAUSE: Duration = Duration::from_secs(30);
 
 /// The result of one check.
 #[derive(Debug, Clone, Copy)]
@@ -53,14 +49,12 @@ impl Check {
 
 /// Runs until dropped.
 ///
-/// Deletes and compactions only free space inside the file. So if the database is full, this task defragments it as
-/// soon as this frees enough space. No operator is necessary.
+/// The size falls with each compaction, so no operator has to defragment the database or clear the alarm.
 ///
 /// If an operator raises the alarm while there is enough space, only an operator can clear it.
 pub(crate) async fn watch_quota(replica: ServerReplica) -> Infallible {
     // An alarm from before the start was probably raised by this task.
     let mut is_ours = replica.is_out_of_space();
-    let mut defragmented: Option<Instant> = None;
     let grown_at_start = replica.grown();
     loop {
         tokio::time::sleep(INTERVAL).await;
@@ -72,16 +66,6 @@ pub(crate) async fn watch_quota(replica: ServerReplica) -> Infallible {
         let size = replica.database_size();
         let quota = replica.quota();
         is_ours = is_raised && (is_ours || has_raised || quota.is_full(size));
-        let may_defragment = defragmented.is_none_or(|at| at.elapsed() >= DEFRAGMENT_PAUSE);
-        // The used size does not contain rows that are not committed yet, but they do not make the file large either.
-        let committed = replica.committed_size();
-        let is_worth_it = quota.is_worth_defragmenting(committed.counted(), committed.in_use);
-        if is_ours && may_defragment && is_worth_it {
-            // The error is already logged. The next attempt follows after the pause.
-            let _ = replica.defragment().await;
-            defragmented = Some(Instant::now());
-            continue;
-        }
         let (is_full, has_room) = (quota.is_full(size), quota.has_room(size));
         let check = Check { is_raised, is_ours, is_full, has_room, has_grown };
         let Some(action) = check.action() else { continue };

@@ -377,7 +377,7 @@ impl Replica for ServerReplica {
 
     fn status(&self) -> ReplicaStatus {
         let raft = self.0.log.raft.status();
-        let size = self.0.storage.size();
+        let size = i64::try_from(self.database_size()).unwrap_or(i64::MAX);
         let cluster_version = self.0.log.cluster.get().version();
         ReplicaStatus {
             version: API_VERSION.to_owned(),
@@ -385,9 +385,9 @@ impl Replica for ServerReplica {
             storage_version: storage_version(cluster_version),
             index: raft.commit,
             applied_index: raft.applied,
-            // The size that counts for the quota. The size of the file would be too high for a small database.
-            db_size: i64::try_from(size.counted()).unwrap_or(i64::MAX),
-            db_in_use: i64::try_from(size.counted_in_use()).unwrap_or(i64::MAX),
+            // The size that counts for the quota. It has no free space, so no tool will ask for a defragmentation.
+            db_size: size,
+            db_in_use: size,
             quota: self.0.quota.reported(),
             downgrade_target: self.0.versions.downgrade.get().target().map(|version| version.to_string()),
         }

@@ -11,14 +11,18 @@ use etcd_apply::{ClusterState, Machine};
 use etcd_bootstrap::InitialCluster;
 use etcd_membership::{Cluster, ClusterId, MemberId};
 use etcd_replica::{Identity, Stored};
-use etcd_storage::Storage;
+use etcd_storage::{Compression, Storage};
 use tracing::{info, warn};
 
 use crate::bootstrap::{self, BootstrapSource};
 use crate::disk::force_new_cluster::make_only_member;
 use crate::disk::log::{LogOpenError, OpenLog};
+use crate::process;
 use crate::settings::Settings;
 use crate::start_error::StartError;
+
+/// The size of a database file in bytes from which an upgrade of its format can take longer than systemd waits.
+const LARGE_DATABASE: u64 = 256 << 20;
 
 /// Options of the WAL, the database and the state machine.
 #[derive(Debug, Clone)]
@@ -31,6 +35,7 @@ pub(crate) struct DiskSettings {
     pub(crate) force_new_cluster: bool,
     pub(crate) batch_interval: Duration,
     pub(crate) batch_limit: usize,
+    pub(crate) compression: Compression,
     /// The database is defragmented at the start if it has at least this number of free bytes. 0 disables this.
     pub(crate) defragment_above: u64,
     pub(crate) machine: etcd_apply::Options,
@@ -104,6 +109,11 @@ fn open_machine(settings: &Settings, cluster: &ClusterState) -> Result<(Storage,
     options.batch_interval = disk.batch_interval;
     options.batch_limit = disk.batch_limit;
     options.no_sync = disk.no_sync;
+    options.compression = disk.compression;
+    options.owns_directory = true;
+    if options.path.metadata().is_ok_and(|file| file.len() > LARGE_DATABASE) {
+        process::extend_start_timeout();
+    }
     let storage = Storage::open(options)?;
     defragment_at_start(disk.defragment_above, &storage);
     let machine = Machine::open(storage.clone(), cluster.clone(), disk.machine.clone())?;
@@ -115,8 +125,7 @@ fn open_machine(settings: &Settings, cluster: &ClusterState) -> Result<(Storage,
 /// # Source
 /// etcd `server/etcdserver/bootstrap.go` maybeDefragBackend.
 fn defragment_at_start(threshold: u64, storage: &Storage) {
-    let size = storage.size();
-    let free = size.total.saturating_sub(size.in_use);
+    let free = storage.size().reclaimable;
     if threshold == 0 {
         return;
     }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use etcd_api::metrics::Detail;
 use etcd_config::{AutoCompaction, Config};
 use etcd_replica::{CorruptionChecks, Retention, TaskOptions};
+use etcd_storage::Compression;
 
 use crate::bootstrap::BootstrapSettings;
 use crate::disk::DiskSettings;
@@ -73,6 +74,7 @@ impl Settings {
             quota_backend_bytes,
             backend_batch_interval,
             backend_batch_limit,
+            backend_compression,
             max_txn_ops,
             max_request_bytes,
             max_concurrent_streams,
@@ -155,6 +157,7 @@ impl Settings {
             force_new_cluster: *force_new_cluster,
             batch_interval: *backend_batch_interval,
             batch_limit: *backend_batch_limit,
+            compression: if *backend_compression { Compression::Zstd } else { Compression::None },
             defragment_above: bootstrap_defrag_threshold_megabytes.saturating_mul(1 << 20),
             machine: etcd_apply::Options {
                 mvcc: {

@@ -13,12 +13,12 @@ pub struct BoltFile {
 }
 
 impl BoltFile {
-    /// Plans the file. This reads all rows once.
+    /// Plans the file. This reads all rows once, but not the large values of this server.
     ///
     /// # Errors
     /// If the rows cannot be read, or a key is invalid in Go's etcd.
     pub fn plan(content: Content) -> Result<Self, CopyError> {
-        let layout = Layout::measure(|file| content.copy_to(file))?;
+        let layout = Layout::measure(|file| content.measure(file))?;
         Ok(Self { content, layout })
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use etcd_apply::records::Record;
-use etcd_storage::{Bucket, Builder, Syncs};
+use etcd_storage::{Bucket, Builder, Compression};
 
 use crate::{CopyError, Rows, Visit};
 
@@ -73,6 +73,15 @@ impl Content {
         Ok(())
     }
 
+    /// Like [`Self::copy_to`], but only the lengths of values are right: see [`Rows::read_lengths`].
+    pub(crate) fn measure(&self, sink: &mut dyn Sink) -> Result<(), CopyError> {
+        for bucket in self.buckets()? {
+            sink.bucket(&bucket)?;
+            self.merge(&bucket, &mut |key, value| sink.row(key, value), Rows::read_lengths)?;
+        }
+        Ok(())
+    }
+
     /// Writes a database in the format of this server. `consistent_index` is the applied index. Buckets that this server
     /// does not know are omitted. Returns the duration of the sync.
     ///
@@ -83,15 +92,35 @@ impl Content {
         &self,
         path: &Path,
         consistent_index: u64,
-        syncs: Syncs,
+        compression: Compression,
     ) -> Result<Duration, CopyError> {
-        let mut database = Builder::create(path, syncs)?;
+        let mut database = Builder::create(path, compression)?;
         for bucket in Bucket::ALL {
-            self.read(bucket.name(), &mut |key, value| {
-                Ok(database.push(bucket, key.to_vec(), value.to_vec())?)
-            })?;
+            self.read(bucket.name(), &mut |key, value| Ok(database.push(bucket, key, value)?))?;
         }
         Ok(database.finish(consistent_index)?)
+    }
+
+    /// Visits the rows that `read` finds in a bucket, with the changes.
+    fn merge(
+        &self,
+        bucket: &str,
+        visit: &mut Visit<'_>,
+        read: impl Fn(&(dyn Rows + 'static), &str, &mut Visit<'_>) -> Result<(), CopyError>,
+    ) -> Result<(), CopyError> {
+        let mut changes = self.changes.get(bucket).into_iter().flatten().peekable();
+        if !self.cleared.contains(bucket) {
+            read(self.rows.as_ref(), bucket, &mut |key, value| {
+                while let Some((new, changed)) = changes.next_if(|(new, _)| new.as_slice() < key) {
+                    changed.as_ref().map_or(Ok(()), |changed| visit(new, changed))?;
+                }
+                match changes.next_if(|(new, _)| *new == key) {
+                    Some((_, changed)) => changed.as_ref().map_or(Ok(()), |changed| visit(key, changed)),
+                    None => visit(key, value),
+                }
+            })?;
+        }
+        changes.try_for_each(|(new, changed)| changed.as_ref().map_or(Ok(()), |changed| visit(new, changed)))
     }
 }
 
@@ -107,19 +136,7 @@ impl Rows for Content {
     }
 
     fn read(&self, bucket: &str, visit: &mut Visit<'_>) -> Result<(), CopyError> {
-        let mut changes = self.changes.get(bucket).into_iter().flatten().peekable();
-        if !self.cleared.contains(bucket) {
-            self.rows.read(bucket, &mut |key, value| {
-                while let Some((new, changed)) = changes.next_if(|(new, _)| new.as_slice() < key) {
-                    changed.as_ref().map_or(Ok(()), |changed| visit(new, changed))?;
-                }
-                match changes.next_if(|(new, _)| *new == key) {
-                    Some((_, changed)) => changed.as_ref().map_or(Ok(()), |changed| visit(key, changed)),
-                    None => visit(key, value),
-                }
-            })?;
-        }
-        changes.try_for_each(|(new, changed)| changed.as_ref().map_or(Ok(()), |changed| visit(new, changed)))
+        self.merge(bucket, visit, Rows::read)
     }
 }
 

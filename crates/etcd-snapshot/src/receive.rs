@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use etcd_apply::records;
 use etcd_bolt::Database;
 use etcd_proto::raftpb::SnapshotMetadata;
-use etcd_storage::{Bucket, Syncs};
+use etcd_storage::{Bucket, Compression};
 
 use crate::{CONSISTENT_INDEX, CopyError, Rows as _, check_members, cluster, from_go};
 
@@ -42,6 +42,7 @@ pub struct Received {
 pub fn receive(
     path: &Path,
     metadata: &SnapshotMetadata,
+    compression: Compression,
     reader: &mut dyn Read,
 ) -> Result<Received, CopyError> {
     let mut reader = Counted { reader, bytes: 0 };
@@ -53,15 +54,20 @@ pub fn receive(
     let is_own = start == etcd_storage::SNAPSHOT_MAGIC;
     let mut whole = start.as_slice().chain(&mut reader);
     let sync = if is_own {
-        etcd_storage::receive(path, &mut whole)?.sync
+        etcd_storage::receive(path, compression, &mut whole)?.sync
     } else {
-        import(path, metadata, &mut whole)?
+        import(path, metadata, compression, &mut whole)?
     };
     Ok(Received { bytes: reader.bytes, sync })
 }
 
 /// Converts the database of a member of Go's etcd. Returns the duration of the sync.
-fn import(path: &Path, metadata: &SnapshotMetadata, reader: &mut dyn Read) -> Result<Duration, CopyError> {
+fn import(
+    path: &Path,
+    metadata: &SnapshotMetadata,
+    compression: Compression,
+    reader: &mut dyn Read,
+) -> Result<Duration, CopyError> {
     let directory = path.parent().unwrap_or_else(|| Path::new("."));
     let mut spool = Spool(tempfile::tempfile_in(directory).map_err(CopyError::Spool)?);
     let database = Database::open(spool.fill(reader).map_err(CopyError::Spool)?)?;
@@ -74,7 +80,7 @@ fn import(path: &Path, metadata: &SnapshotMetadata, reader: &mut dyn Read) -> Re
     let mut content = from_go(database);
     content.put(records::term(metadata.term));
     content.put(records::conf_state(&conf_state));
-    content.write_database(path, metadata.index, Syncs::InSteps)
+    content.write_database(path, metadata.index, compression)
 }
 
 /// A file without a name.

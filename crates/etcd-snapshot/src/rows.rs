@@ -3,7 +3,7 @@
 use std::ops::{Bound, ControlFlow};
 
 use etcd_bolt::ReadAt;
-use etcd_storage::{Bucket, Snapshot};
+use etcd_storage::{Bucket, Row, Snapshot};
 
 use crate::CopyError;
 
@@ -23,6 +23,15 @@ pub trait Rows: Send {
     /// # Errors
     /// If the database cannot be read, or `visit` returns an error.
     fn read(&self, bucket: &str, visit: &mut Visit<'_>) -> Result<(), CopyError>;
+
+    /// Like [`Self::read`], but a value may be replaced by zeros of the same length, if this is faster. That is enough to
+    /// plan a file.
+    ///
+    /// # Errors
+    /// If the database cannot be read, or `visit` returns an error.
+    fn read_lengths(&self, bucket: &str, visit: &mut Visit<'_>) -> Result<(), CopyError> {
+        self.read(bucket, visit)
+    }
 
     /// Returns the value of a row. This reads the whole bucket, so use it only for small ones.
     ///
@@ -63,16 +72,26 @@ impl Rows for Snapshot {
     }
 
     fn read(&self, bucket: &str, visit: &mut Visit<'_>) -> Result<(), CopyError> {
-        let Some(bucket) = Bucket::ALL.into_iter().find(|known| known.name() == bucket) else {
-            return Ok(());
-        };
-        let mut visited = Ok(());
-        self.range(bucket, Bound::Unbounded, Bound::Unbounded, |key, value| {
-            visited = visit(key, value);
-            if visited.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        })?;
-        visited
+        let mut buffer = Vec::new();
+        scan(self, bucket, |row| visit(row.key(), row.value(&mut buffer)?))
     }
+
+    fn read_lengths(&self, bucket: &str, visit: &mut Visit<'_>) -> Result<(), CopyError> {
+        let mut zeros = Vec::new();
+        scan(self, bucket, |row| {
+            zeros.resize(zeros.len().max(row.value_len()), 0);
+            visit(row.key(), &zeros[..row.value_len()])
+        })
+    }
+}
+
+fn scan(
+    snapshot: &Snapshot,
+    bucket: &str,
+    mut visit: impl FnMut(&Row<'_>) -> Result<(), CopyError>,
+) -> Result<(), CopyError> {
+    let Some(bucket) = Bucket::ALL.into_iter().find(|known| known.name() == bucket) else { return Ok(()) };
+    snapshot.scan(bucket, Bound::Unbounded, Bound::Unbounded, |row| visit(row).map(ControlFlow::Continue))
 }
 
 impl<S: ReadAt + Send> Rows for etcd_bolt::Database<S> {

@@ -106,7 +106,10 @@ fn a_received_database_of_go_etcd_is_converted() {
     for_go(&storage).write_to(&mut file).unwrap();
 
     let path = directory.path().join("received");
-    assert_eq!(receive(&path, &metadata(42), &mut file.as_slice()).unwrap().bytes, file.len() as u64);
+    assert_eq!(
+        receive(&path, &metadata(42), etcd_storage::Compression::Zstd, &mut file.as_slice()).unwrap().bytes,
+        file.len() as u64
+    );
     let received = Storage::open(Options::new(&path)).unwrap();
     assert_eq!(received.durable_index(), 42);
     expected.remove(&row(Bucket::V2, "n/a", "").0);
@@ -123,7 +126,10 @@ fn a_received_database_of_this_server_is_stored_unchanged() {
     let mut stream = Vec::new();
     storage.snapshot().unwrap().write_to(&mut stream).unwrap();
     let path = directory.path().join("received");
-    assert_eq!(receive(&path, &metadata(42), &mut stream.as_slice()).unwrap().bytes, stream.len() as u64);
+    assert_eq!(
+        receive(&path, &metadata(42), etcd_storage::Compression::Zstd, &mut stream.as_slice()).unwrap().bytes,
+        stream.len() as u64
+    );
     let received = Storage::open(Options::new(&path)).unwrap();
     assert!(content(&received.snapshot().unwrap()) == content(&storage.snapshot().unwrap()));
 }
@@ -135,7 +141,13 @@ fn a_database_that_has_missed_a_promotion_is_refused() {
     for_go(&filled(directory.path())).write_to(&mut file).unwrap();
     let conf_state = Some(ConfState { voters: vec![1, 2, 3], ..ConfState::default() });
     let promoted = SnapshotMetadata { conf_state, ..metadata(42) };
-    let error = receive(&directory.path().join("received"), &promoted, &mut file.as_slice()).unwrap_err();
+    let error = receive(
+        &directory.path().join("received"),
+        &promoted,
+        etcd_storage::Compression::Zstd,
+        &mut file.as_slice(),
+    )
+    .unwrap_err();
     assert!(matches!(error, CopyError::StaleMember { id } if id.get() == 3), "{error}");
 }
 
@@ -147,7 +159,8 @@ fn an_invalid_database_leaves_no_file() {
     for_go(&storage).write_to(&mut file).unwrap();
     let path = directory.path().join("received");
     let check = |index, bytes: &[u8]| {
-        let error = receive(&path, &metadata(index), &mut &*bytes).unwrap_err();
+        let error =
+            receive(&path, &metadata(index), etcd_storage::Compression::Zstd, &mut &*bytes).unwrap_err();
         let files: Vec<_> =
             fs::read_dir(directory.path()).unwrap().map(|file| file.unwrap().file_name()).collect();
         assert_eq!(files, ["db"], "{error}");
@@ -179,15 +192,12 @@ fn large_rows_count_as_much_for_the_quota_as_in_etcd() {
         let counted = storage.counted_size();
         let range = in_etcd * 95 / 100..in_etcd * 105 / 100;
         assert!(range.contains(&counted), "{rows} rows of {bytes} bytes: {counted}, in etcd {in_etcd}");
-        // Go's etcd keeps free pages until a defragmentation.
         let mut batch = Batch::new(2);
         for number in 0..rows {
             batch.delete(Bucket::KEY, number.to_be_bytes().to_vec());
         }
         storage.write(batch).unwrap();
         storage.commit().unwrap();
-        assert_eq!(storage.counted_size(), counted);
-        storage.defragment().unwrap();
         assert!(storage.counted_size() < 30_000, "{:?}", storage.size());
     }
 }

@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::io::Write as _;
 
-use etcd_storage::{Batch, Bucket, Options, Storage, receive};
+use etcd_storage::{Batch, Bucket, Compression, Options, Storage, receive};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let dir = tempfile::tempdir()?;
@@ -22,7 +22,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let mut stream = Vec::new();
     let sent = snapshot.write_to(&mut stream)?;
     let path = dir.path().join("second");
-    let consistent_index = receive(&path, &mut stream.as_slice())?.consistent_index;
+    let consistent_index = receive(&path, Compression::Zstd, &mut stream.as_slice())?.consistent_index;
 
     let copy = Storage::open(Options::new(path))?;
     let first = copy.get(Bucket::KEY, &1u64.to_be_bytes())?.unwrap_or_default();

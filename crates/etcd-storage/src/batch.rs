@@ -22,10 +22,10 @@ pub(crate) struct Op {
 }
 
 impl Batch {
-    /// Creates an empty batch with a mark.
+    /// Creates an empty batch for a position in the caller's log.
     ///
-    /// The storage does not interpret marks, but they must increase: a batch with a lower mark than the
-    /// storage's, for example 0, changes the buckets but not the mark.
+    /// The storage does not interpret the index, but it must increase: a batch with a lower one than the
+    /// storage's, for example 0, only changes the buckets.
     pub fn new(consistent_index: u64) -> Self {
         Self { consistent_index, ops: Vec::new() }
     }
@@ -41,12 +41,12 @@ impl Batch {
         self.ops.push(Op { bucket, key: key.into(), value: None });
     }
 
-    /// Returns the mark.
+    /// Returns the position in the log.
     pub fn consistent_index(&self) -> u64 {
         self.consistent_index
     }
 
-    /// Returns whether the batch changes no bucket. An empty batch still moves the mark.
+    /// Returns whether the batch changes no bucket. An empty batch still moves the consistent index.
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty()
     }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::Bucket;
 use crate::batch::Op;
-use crate::database::size_in_etcd;
+use crate::size::size_in_etcd;
 
 /// Memory that is counted for each row in addition to its bytes.
 const ROW_OVERHEAD: usize = 96;
@@ -40,7 +40,7 @@ impl Buffer {
     pub(crate) fn apply(&mut self, op: Op) {
         self.ops += 1;
         self.bytes += op.key.len() + op.value.as_ref().map_or(0, Bytes::len) + ROW_OVERHEAD;
-        self.etcd_bytes += op.value.as_ref().map_or(0, |value| size_in_etcd(&op.key, value));
+        self.etcd_bytes += op.value.as_ref().map_or(0, |value| size_in_etcd(op.key.len() + value.len()));
         self.overlays[op.bucket.index()].insert(op.key, op.value);
     }
 

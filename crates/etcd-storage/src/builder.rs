@@ -1,110 +1,121 @@
-//! Writes a new database file from rows that arrive in order.
+//! Writes a new database from rows that arrive in order.
 
 use std::fs::{self, File, OpenOptions};
-use std::ops::Bound;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
-use std::thread;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use redb::Database;
+use redb::{Database, WriteTransaction};
 
-use crate::database::{self, FORMAT, META, Meta};
-use crate::storage::sync_parent;
-use crate::{Bucket, BuildError};
+use crate::encoder::Encoder;
+use crate::files::sync_parent;
+use crate::manifest::Manifest;
+use crate::values::{Directory, Segments};
+use crate::{Bucket, BuildError, Compression, Options, database};
 
-/// Number of bytes that are collected before they are written to the database.
-const BATCH_BYTES: usize = 1 << 20;
+/// The number of bytes of encoded rows that are collected for one transaction.
+const BATCH_BYTES: usize = 2 << 20;
 
-/// Number of rows that are collected before they are written to the database.
-const BATCH_ROWS: usize = 50_000;
+/// The memory that is counted for each collected row in addition to its bytes.
+const ROW_OVERHEAD: usize = 64;
 
-/// Maximum pause after such a batch. The pause is as long as the batch took, because the log needs the disk more.
-const MAX_PAUSE: Duration = Duration::from_millis(200);
-
-/// Page cache of the new database, in bytes. Rows are only appended, so few pages are read again.
-const CACHE_BYTES: usize = 4 << 20;
-
-/// When a new database file is synced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Syncs {
-    /// Once, when it is complete. This is the fastest way.
-    AtEnd,
-    /// In small steps with pauses. Meanwhile, the Raft log can use the same disk.
-    InSteps,
-}
-
-/// A database file that is being written. Without [`Builder::finish`] the file is removed.
+/// A database that is being written. Without [`Builder::finish`] its files are removed.
 ///
-/// Memory does not depend on the number of rows.
+/// Memory does not depend on the number of rows. The files are synced in small steps, so that a Raft log can use the
+/// same disk meanwhile.
 pub struct Builder {
-    file: NewFile,
     database: Database,
-    syncs: Syncs,
+    encoder: Encoder,
+    /// The keys and encoded values for the next transaction.
     rows: Vec<(Bucket, Vec<u8>, Vec<u8>)>,
-    /// Bytes of the collected rows.
+    /// The memory of `rows` in bytes.
     collected: usize,
-    /// The sizes of all rows.
-    sizes: Meta,
+    files: NewFiles,
 }
 
-/// Removes the file when it is dropped, unless it is complete.
-struct NewFile {
+/// Removes the files when it is dropped, unless they are complete.
+struct NewFiles {
     path: PathBuf,
     file: File,
+    directory: Arc<Directory>,
     is_complete: bool,
 }
 
 impl Builder {
-    /// Creates the file, for its owner only.
+    /// Creates the database file, for its owner only. Large values go to its [`crate::values_directory`].
     ///
     /// # Errors
     /// A file that exists already is refused and not changed.
-    pub fn create(path: &Path, syncs: Syncs) -> Result<Self, BuildError> {
-        let mut open = OpenOptions::new();
-        open.read(true).write(true).create_new(true).mode(0o600);
-        let file = open.open(path).map_err(|source| BuildError::File { path: path.to_owned(), source })?;
-        let file = NewFile { path: path.to_owned(), file, is_complete: false };
-        let at_end = syncs == Syncs::AtEnd;
-        let database = database::with_file(path, &file.file, CACHE_BYTES, at_end, None)
-            .map_err(|source| file.store_error(source))?;
-        Ok(Self { file, database, syncs, rows: Vec::new(), collected: 0, sizes: Meta::default() })
+    pub fn create(path: &Path, compression: Compression) -> Result<Self, BuildError> {
+        Self::with_options(&Options { compression, ..Options::new(path) })
+    }
+
+    pub(crate) fn with_options(options: &Options) -> Result<Self, BuildError> {
+        let path = options.path.clone();
+        let opened = OpenOptions::new().read(true).write(true).create_new(true).mode(0o600).open(&path);
+        let file = opened.map_err(|source| BuildError::File { path: path.clone(), source })?;
+        let manifest = Manifest::new(rand::random());
+        let directory = Directory::new(&path, &manifest);
+        let files = NewFiles { path, file, directory: Arc::clone(&directory), is_complete: false };
+        let database = database::with_file(&files.path, &files.file, options);
+        let database = database.map_err(|source| files.store_error(source))?;
+        let encoder = Encoder::new(manifest, Segments::new(), directory, options);
+        Ok(Self { database, encoder, rows: Vec::new(), collected: 0, files })
     }
 
     /// Adds a row. Within a bucket, keys must ascend.
     ///
     /// # Errors
     /// If the database could not be written, or a key is not above the one before it.
-    pub fn push(&mut self, bucket: Bucket, key: Vec<u8>, value: Vec<u8>) -> Result<(), BuildError> {
-        self.collected += key.len() + value.len();
-        self.sizes.add(&key, &value);
-        self.rows.push((bucket, key, value));
-        if self.collected >= BATCH_BYTES || self.rows.len() >= BATCH_ROWS { self.write(None) } else { Ok(()) }
+    pub fn push(&mut self, bucket: Bucket, key: &[u8], value: &[u8]) -> Result<(), BuildError> {
+        let encoded =
+            self.encoder.encode(bucket, key, value).map_err(|source| self.files.store_error(source))?;
+        self.collected += key.len() + encoded.len() + ROW_OVERHEAD;
+        self.rows.push((bucket, key.to_vec(), encoded.to_vec()));
+        if self.collected < BATCH_BYTES {
+            return Ok(());
+        }
+        let mut write = || {
+            // Nobody repairs an unfinished file, so this needs no quick repair.
+            let transaction = self.database.begin_write()?;
+            self.write_rows(&transaction)?;
+            Ok::<_, redb::Error>(transaction.commit()?)
+        };
+        write().map_err(|source| self.files.store_error(source))
     }
 
-    /// Completes the database with its mark, and syncs it. [`crate::Storage::open`] and
-    /// [`crate::Storage::replace_with`] take the file. Returns the duration of the sync.
+    /// Completes the database with its consistent index, and syncs it. [`crate::Storage::open`] and
+    /// [`crate::Storage::replace_with`] take the file. Returns the duration of the last syncs.
     ///
     /// # Errors
-    /// If the file could not be written.
+    /// If the files could not be written.
     pub fn finish(mut self, consistent_index: u64) -> Result<Duration, BuildError> {
-        self.write(Some(Meta { format: FORMAT, consistent_index, ..self.sizes }.defragmented()))?;
-        let Self { mut file, database, .. } = self;
-        database.close().map_err(|source| file.store_error(source))?;
         let started = Instant::now();
-        file.file
-            .sync_all()
-            .and_then(|()| sync_parent(&file.path))
-            .map_err(|source| BuildError::File { path: file.path.clone(), source })?;
-        file.is_complete = true;
+        let mut write = || {
+            let transaction = database::begin(&self.database)?;
+            database::create_tables(&transaction)?;
+            self.write_rows(&transaction)?;
+            self.encoder.finish(&transaction, consistent_index)?;
+            Ok::<_, redb::Error>(transaction.commit()?)
+        };
+        write().map_err(|source| self.files.store_error(source))?;
+        let Self { database, mut files, .. } = self;
+        database.close().map_err(|source| files.store_error(source))?;
+        let synced = files.file.sync_all().and_then(|()| sync_parent(&files.path));
+        synced.map_err(|source| BuildError::File { path: files.path.clone(), source })?;
+        files.is_complete = true;
         Ok(started.elapsed())
     }
 
-    fn write(&mut self, meta: Option<Meta>) -> Result<(), BuildError> {
-        let started = Instant::now();
-        append(&self.database, &self.rows, meta).map_err(|source| self.file.store_error(source))?;
-        if self.syncs == Syncs::InSteps {
-            thread::sleep(started.elapsed().min(MAX_PAUSE));
+    fn write_rows(&mut self, transaction: &WriteTransaction) -> Result<(), redb::Error> {
+        for rows in self.rows.chunk_by(|one, next| one.0 == next.0) {
+            let mut table = transaction.open_table(database::table(rows[0].0))?;
+            let mut end = table.upper_bound_mut(std::ops::Bound::<&[u8]>::Unbounded)?;
+            for (_, key, encoded) in rows {
+                end.insert_before(key.as_slice(), encoded.as_slice())?;
+            }
+            end.close()?;
         }
         self.rows.clear();
         self.collected = 0;
@@ -112,39 +123,19 @@ impl Builder {
     }
 }
 
-/// Appends rows to their tables. With `meta`, this completes the database.
-fn append(
-    database: &Database,
-    rows: &[(Bucket, Vec<u8>, Vec<u8>)],
-    meta: Option<Meta>,
-) -> Result<(), redb::Error> {
-    let transaction = database::begin(database)?;
-    for bucket in Bucket::ALL {
-        let mut table = transaction.open_table(database::table(bucket))?;
-        let mut end = table.upper_bound_mut(Bound::<&[u8]>::Unbounded)?;
-        for (_, key, value) in rows.iter().filter(|row| row.0 == bucket) {
-            end.insert_before(key.as_slice(), value.as_slice())?;
-        }
-        end.close()?;
-    }
-    if let Some(meta) = meta {
-        meta.write(&mut transaction.open_table(META)?)?;
-    }
-    transaction.commit()?;
-    Ok(())
-}
-
-impl NewFile {
+impl NewFiles {
     fn store_error(&self, source: impl std::error::Error + Send + Sync + 'static) -> BuildError {
         BuildError::Store { path: self.path.clone(), source: Box::new(source) }
     }
 }
 
-impl Drop for NewFile {
+impl Drop for NewFiles {
     fn drop(&mut self) {
         if !self.is_complete {
-            // Something has failed already. The next attempt reports a file that could not be removed.
+            // Something has failed already. The next attempt reports a file that could not be removed, and the next
+            // start removes segments.
             let _ = fs::remove_file(&self.path);
+            let _ = self.directory.remove_unused(&Manifest::default());
         }
     }
 }

@@ -7,11 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use tracing::{debug, error};
+use tracing::debug;
 
 use crate::buffer::Buffer;
-use crate::database::{self, Meta};
-use crate::shared::{Disk, Shared};
+use crate::shared::Shared;
 use crate::view::View;
 
 /// Commits on request, when the buffer has reached a limit, or when a change has waited long enough.
@@ -33,9 +32,8 @@ fn wait(shared: &Shared) -> Option<u64> {
             return None;
         }
         let due = control.deadline.is_some_and(|deadline| deadline <= Instant::now());
-        if due || control.urgent || control.requested > control.served {
+        if due || control.requested > control.served {
             control.deadline = None;
-            control.urgent = false;
             return Some(control.requested);
         }
         match control.deadline {
@@ -49,15 +47,15 @@ fn wait(shared: &Shared) -> Option<u64> {
 
 /// Writes the buffered changes, if there are any. After a failure, no further commit is made.
 fn commit(shared: &Shared) {
-    let disk = shared.disk.lock();
-    let Some(disk) = disk.as_ref() else { return };
-    let Some((buffer, consistent_index, old)) = freeze(shared) else { return };
+    let mut disk = shared.disk.lock();
+    let Some(disk) = disk.as_mut() else { return };
+    let Some((buffer, consistent_index)) = freeze(shared) else { return };
     // Writers can continue. Taking the lock makes sure that a writer that is just about to wait is woken too.
     drop(shared.control.lock());
     shared.done.notify_all();
     let started = Instant::now();
     // A panic in the database must not leave other threads waiting for this one.
-    let result = catch_unwind(AssertUnwindSafe(|| write(disk, &buffer, consistent_index, old)));
+    let result = catch_unwind(AssertUnwindSafe(|| disk.commit(&buffer, consistent_index)));
     match result {
         Ok(Ok(view)) => {
             if let Some(journal) = shared.journal.lock().as_mut() {
@@ -75,28 +73,22 @@ fn commit(shared: &Shared) {
             );
             recycle(shared, buffer);
         }
-        Ok(Err(failure)) => poison(shared, &chain(&failure)),
-        Err(panic) => poison(shared, &panic_text(panic.as_ref())),
+        Ok(Err(failure)) => shared.poison(&chain(&failure)),
+        Err(panic) => shared.poison(&panic_text(panic.as_ref())),
     }
 }
 
 /// Takes the active buffer for this commit. For readers it becomes the frozen one.
-fn freeze(shared: &Shared) -> Option<(Arc<Buffer>, u64, Meta)> {
+fn freeze(shared: &Shared) -> Option<(Arc<Buffer>, u64)> {
     let mut state = shared.state.write();
     if !state.dirty || state.failed.is_some() {
         return None;
     }
-    let old = state.view.as_ref()?.meta();
     let empty = shared.spare.lock().take().unwrap_or_default();
     let buffer = Arc::new(std::mem::replace(&mut state.active, empty));
     state.frozen = Some(Arc::clone(&buffer));
     state.dirty = false;
-    Some((buffer, state.consistent_index, old))
-}
-
-fn write(disk: &Disk, buffer: &Buffer, consistent_index: u64, old: Meta) -> Result<View, redb::Error> {
-    database::commit(&disk.database, buffer, consistent_index, old)?;
-    disk.view()
+    Some((buffer, state.consistent_index))
 }
 
 /// Replaces the frozen buffer by the new commit, for readers.
@@ -116,12 +108,6 @@ fn recycle(shared: &Shared, buffer: Arc<Buffer>) {
         buffer.clear();
         *shared.spare.lock() = Some(buffer);
     }
-}
-
-/// Refuses all further writes. Changes that were not committed stay readable until the process ends.
-fn poison(shared: &Shared, reason: &str) {
-    error!(error = reason, "commit failed, storage stops");
-    shared.state.write().failed = Some(reason.into());
 }
 
 fn chain(error: &dyn Error) -> String {

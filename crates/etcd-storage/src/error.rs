@@ -2,10 +2,12 @@
 
 use std::error::Error;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// An error of the database library.
+use crate::Bucket;
+
+/// An error of the database library, or of a file.
 pub(crate) type Cause = Box<dyn Error + Send + Sync>;
 
 /// The error of opening a database.
@@ -44,6 +46,32 @@ pub enum OpenError {
         /// The version that this code supports.
         supported: u64,
     },
+    /// A segment does not exist, or is shorter than the database says.
+    #[error(
+        "the database is incomplete: {path} is missing or too short; a copy of the database file needs the directory \
+         \"values\" beside it"
+    )]
+    MissingValues {
+        /// The segment.
+        path: PathBuf,
+    },
+    /// The list of segments and the consistent index do not match their checksum.
+    #[error("the manifest of database {path} is corrupt")]
+    CorruptManifest {
+        /// The database file.
+        path: PathBuf,
+    },
+    /// The disk has too little space to convert a database of an older format. It is unchanged.
+    #[error("cannot upgrade the format of the database")]
+    NoSpace(#[from] NoSpace),
+    /// A database of an older format could not be converted. It is unchanged.
+    #[error("could not upgrade the format of database {path}")]
+    Upgrade {
+        /// The database file.
+        path: PathBuf,
+        /// The reason.
+        source: Box<dyn Error + Send + Sync>,
+    },
     /// Reading or preparing the database failed.
     #[error("could not prepare database {path}")]
     Prepare {
@@ -58,6 +86,18 @@ pub enum OpenError {
         /// The reason.
         source: io::Error,
     },
+}
+
+/// The disk has too little space for a copy of the database.
+#[derive(Debug, thiserror::Error)]
+#[error("not enough free space beside {path}: {free} bytes, want {need}")]
+pub struct NoSpace {
+    /// The new file.
+    pub path: PathBuf,
+    /// Required space, in bytes.
+    pub need: u64,
+    /// Free space, in bytes.
+    pub free: u64,
 }
 
 /// The error of writing a batch, or of a commit.
@@ -80,12 +120,24 @@ pub enum WriteError {
 #[non_exhaustive]
 pub enum ReadError {
     /// The database could not be read.
-    #[error("could not read bucket {bucket}")]
+    #[error("could not read bucket {bucket} in {path}")]
     Database {
+        /// The database file, or a segment.
+        path: PathBuf,
         /// The bucket's name.
         bucket: &'static str,
         /// The reason.
         source: Box<dyn Error + Send + Sync>,
+    },
+    /// A row does not match its checksum.
+    #[error("row {} of bucket {bucket} is corrupt in {path}", hex(key))]
+    Corrupt {
+        /// The database file, or a segment.
+        path: PathBuf,
+        /// The bucket's name.
+        bucket: &'static str,
+        /// The key of the row.
+        key: Box<[u8]>,
     },
     /// The storage was closed.
     #[error("storage is closed")]
@@ -184,7 +236,8 @@ pub enum BuildError {
     },
 }
 
-/// The error of replacing the current database by a received one. The current one stays unchanged.
+/// The error of replacing the current database by another one. The current one stays unchanged, unless the storage has
+/// [failed](crate::Storage::failed).
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReplaceError {
@@ -214,15 +267,11 @@ pub enum DefragmentError {
     #[error("a defragmentation is already running")]
     Running,
     /// The disk has too little space for a second file.
-    #[error("not enough free space beside {path}: {free} bytes, want {need}")]
-    NoSpace {
-        /// The new file.
-        path: PathBuf,
-        /// Required space, in bytes.
-        need: u64,
-        /// Free space, in bytes.
-        free: u64,
-    },
+    #[error(transparent)]
+    NoSpace(#[from] NoSpace),
+    /// More rows have changed during one round of the copy than can be recorded.
+    #[error("too many rows changed during the defragmentation")]
+    TooManyChanges,
     /// The new file could not be created or synced.
     #[error("could not write {path}")]
     File {
@@ -244,7 +293,7 @@ pub enum DefragmentError {
     Open(#[from] OpenError),
     /// The new file could not replace the old one.
     #[error("could not replace the old database")]
-    Failpoint(#[source] Box<ReplaceError>),
+    Replace(#[from] ReplaceError),
     /// A received database replaced this one during the defragmentation.
     #[error("another database replaced this one during the defragmentation")]
     Replaced,
@@ -256,8 +305,36 @@ pub enum DefragmentError {
     Commit(#[from] WriteError),
 }
 
-impl ReadError {
-    pub(crate) fn database(bucket: crate::Bucket, source: impl Into<redb::Error>) -> Self {
-        Self::Database { bucket: bucket.name(), source: Box::new(source.into()) }
+impl OpenError {
+    pub(crate) fn file(path: &Path) -> impl FnOnce(io::Error) -> Self {
+        move |source| Self::File { path: path.to_owned(), source }
     }
+
+    pub(crate) fn prepare(path: &Path) -> impl FnOnce(redb::Error) -> Self {
+        move |source| Self::Prepare { path: path.to_owned(), source: Box::new(source) }
+    }
+}
+
+impl ReadError {
+    pub(crate) fn corrupt(path: &Path, bucket: Bucket, key: &[u8]) -> Self {
+        Self::Corrupt { path: path.to_owned(), bucket: bucket.name(), key: key.into() }
+    }
+
+    /// Returns the error for a value that could not be read from the segment at `path`.
+    pub(crate) fn row(path: &Path, bucket: Bucket, key: &[u8], source: io::Error) -> Self {
+        match source.kind() {
+            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => Self::corrupt(path, bucket, key),
+            _ => Self::Database { path: path.to_owned(), bucket: bucket.name(), source: source.into() },
+        }
+    }
+}
+
+impl DefragmentError {
+    pub(crate) fn store(path: &Path, source: impl Into<Cause>) -> Self {
+        Self::Store { path: path.to_owned(), source: source.into() }
+    }
+}
+
+fn hex(bytes: &[u8]) -> String {
+    format!("{bytes:02x?}").replace(['[', ']', ',', ' '], "")
 }

@@ -16,20 +16,8 @@ pub const MAGIC: &[u8; 16] = b"etcd-rs snapshot";
 /// The version of the stream format.
 pub(crate) const VERSION: u32 = 1;
 
-/// Size of magic, version and mark, in bytes.
+/// Size of magic, version and consistent index, in bytes.
 pub(crate) const HEADER_BYTES: usize = MAGIC.len() + 4 + 8;
-
-/// Size of a row without key and value: bucket and two lengths.
-#[cfg(test)]
-pub(crate) const ROW_BYTES: usize = 1 + 4 + 4;
-
-/// Size of the end marker and the row count.
-#[cfg(test)]
-pub(crate) const END_BYTES: usize = 1 + 8;
-
-/// Size of the checksum.
-#[cfg(test)]
-pub(crate) const TRAILER_BYTES: usize = 4;
 
 /// Maximum length of a key.
 pub(crate) const MAX_KEY_BYTES: usize = 1 << 20;

@@ -1,12 +1,14 @@
 //! Ordered buckets of bytes on redb, with a write buffer.
 //!
 //! A [`Batch`] is applied atomically, and readers see it when [`Storage::write`] returns. A committer thread
-//! makes it durable a little later, together with the batch's *mark*: the caller's position in its own log.
+//! makes it durable a little later, together with its *consistent index*: the caller's position in its own log.
+//! Large values of [`Bucket::KEY`] are compressed, and stored in segment files beside the database.
 //!
 //! Invariants:
-//! - After a crash the buckets have exactly the content after the batch of one mark.
-//!   [`Storage::durable_index`] returns this mark when the file is opened again, and the caller replays the
+//! - After a crash the buckets have exactly the content after one batch.
+//!   [`Storage::durable_index`] returns its index when the file is opened again, and the caller replays the
 //!   later part of its log.
+//! - Each row has a checksum. A corrupt row is an error, and is never returned or copied.
 //! - Readers never wait for a commit, and a commit never waits for readers.
 //! - After a failed commit, nothing is written any more: writes are refused, and [`Storage::failed`]
 //!   returns the reason.
@@ -33,20 +35,30 @@ mod batch;
 mod bucket;
 mod buffer;
 mod builder;
+mod checksum;
 mod committer;
 mod database;
 mod defragment;
 mod dirty_pages;
+mod disk;
+mod encoder;
 mod error;
+mod files;
 mod frame;
-mod journal;
+mod garbage;
+mod manifest;
 mod options;
 mod read;
 mod receive;
+mod row;
 mod shared;
+mod size;
 mod snapshot;
 mod storage;
+mod stored;
 mod timing;
+mod upgrade;
+mod values;
 mod view;
 
 #[cfg(test)]
@@ -54,13 +66,17 @@ mod tests;
 
 pub use batch::Batch;
 pub use bucket::Bucket;
-pub use builder::{Builder, Syncs};
+pub use builder::Builder;
 pub use defragment::Defragmented;
 pub use error::{
-    BuildError, DefragmentError, OpenError, ReadError, ReceiveError, ReplaceError, SnapshotError, WriteError,
+    BuildError, DefragmentError, NoSpace, OpenError, ReadError, ReceiveError, ReplaceError, SnapshotError,
+    WriteError,
 };
 pub use frame::MAGIC as SNAPSHOT_MAGIC;
 pub use options::{Faults, Options};
 pub use receive::{Received, receive};
+pub use row::Row;
+pub use size::Size;
 pub use snapshot::Snapshot;
-pub use storage::{Size, Storage};
+pub use storage::Storage;
+pub use values::{Compression, SEGMENT_SUFFIX, values_directory};

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::buffer::{self, Merge};
-use crate::view::View;
-use crate::{Bucket, ReadError, Storage};
+use crate::stored::Stored;
+use crate::view::{Bounds, View};
+use crate::{Bucket, ReadError, Row, Storage};
 
 impl Storage {
     /// Returns the value of `key`. Never waits for a commit.
@@ -29,7 +30,7 @@ impl Storage {
     }
 
     /// Calls `visit` with the values of many keys in their order, all from the same moment, until it breaks.
-    /// The values are not copied.
+    /// Small values are not copied.
     ///
     /// # Errors
     /// If the database could not be read.
@@ -40,10 +41,13 @@ impl Storage {
         mut visit: impl FnMut(Option<&[u8]>) -> ControlFlow<()>,
     ) -> Result<(), ReadError> {
         let (buffered, view) = self.look_up(bucket, keys)?;
+        let mut buffer = Vec::new();
         for (found, key) in buffered.into_iter().zip(keys) {
             let flow = match found {
                 Some(value) => visit(value.as_deref()),
-                None => view.visit(bucket, key.as_ref(), &mut visit)?,
+                None => view.visit(bucket, key.as_ref(), |row| {
+                    row.map(|row| row.value(&mut buffer)).transpose().map(&mut visit)
+                })?,
             };
             if flow.is_break() {
                 break;
@@ -81,6 +85,20 @@ impl Storage {
         end: Bound<&[u8]>,
         visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ReadError> {
+        self.scan(bucket, start, end, with_values(visit))
+    }
+
+    /// Like [`Self::range`], but large values are only read if `visit` asks for them.
+    ///
+    /// # Errors
+    /// If the database could not be read, or the error of `visit`.
+    pub fn scan<E: From<ReadError>>(
+        &self,
+        bucket: Bucket,
+        start: Bound<&[u8]>,
+        end: Bound<&[u8]>,
+        visit: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>, E>,
+    ) -> Result<(), E> {
         if !buffer::is_valid(start, end) {
             return Ok(());
         }
@@ -93,41 +111,44 @@ impl Storage {
                 .collect();
             (changes, state.view.clone().ok_or(ReadError::Closed)?)
         };
-        visit_merged(&view, bucket, (start, end), changes, visit)
+        scan_merged(&view, bucket, (start, end), &changes, visit).map(drop)
     }
 }
 
+/// Turns a visitor of keys and values into one of rows.
+pub(crate) fn with_values(
+    mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+) -> impl FnMut(&Row<'_>) -> Result<ControlFlow<()>, ReadError> {
+    let mut buffer = Vec::new();
+    move |row| Ok(visit(row.key(), row.value(&mut buffer)?))
+}
+
 /// Visits the rows of `view`, with `changes` applied to them.
-fn visit_merged(
+fn scan_merged<E: From<ReadError>>(
     view: &View,
     bucket: Bucket,
-    (start, end): (Bound<&[u8]>, Bound<&[u8]>),
-    changes: Vec<(Bytes, Option<Bytes>)>,
-    mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
-) -> Result<(), ReadError> {
-    let mut changes = changes.into_iter().peekable();
-    for row in view.range(bucket, start, end)? {
-        let (key, value) = row.map_err(|source| ReadError::database(bucket, source))?;
-        let key = key.value();
-        let mut replaced = false;
-        while let Some((changed, new)) = changes.next_if(|(changed, _)| changed.as_ref() <= key) {
-            replaced |= changed.as_ref() == key;
-            if let Some(new) = new
-                && visit(&changed, &new).is_break()
+    bounds: Bounds<'_>,
+    changes: &[(Bytes, Option<Bytes>)],
+    mut visit: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>, E>,
+) -> Result<ControlFlow<()>, E> {
+    let mut changes = changes.iter().peekable();
+    // Visits the changes up to a committed row and then that row, or the changes after the last row.
+    let mut visit_up_to = |committed: Option<&Row<'_>>| {
+        let mut kept = committed;
+        while let Some((key, value)) =
+            changes.next_if(|(key, _)| committed.is_none_or(|row| *key <= *row.key()))
+        {
+            kept = kept.filter(|row| row.key() != key);
+            if let Some(value) = value
+                && visit(&Row { view, bucket, key, stored: Stored::inline(value) })?.is_break()
             {
-                return Ok(());
+                return Ok(ControlFlow::Break(()));
             }
         }
-        if !replaced && visit(key, value.value()).is_break() {
-            return Ok(());
-        }
+        kept.map_or(Ok(ControlFlow::Continue(())), &mut visit)
+    };
+    match view.scan(bucket, bounds, |row| visit_up_to(Some(row)))? {
+        ControlFlow::Continue(()) => visit_up_to(None),
+        ControlFlow::Break(()) => Ok(ControlFlow::Break(())),
     }
-    for (key, value) in changes {
-        if let Some(value) = value
-            && visit(&key, &value).is_break()
-        {
-            return Ok(());
-        }
-    }
-    Ok(())
 }

@@ -5,12 +5,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::frame::{HEADER_BYTES, MAGIC, MAX_KEY_BYTES, MAX_VALUE_BYTES, VERSION};
-use crate::{Bucket, Builder, ReceiveError, Syncs};
+use crate::{Bucket, Builder, Compression, ReceiveError};
 
 /// A database that was received.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Received {
-    /// The mark of its last batch.
+    /// The index of its last batch.
     pub consistent_index: u64,
     /// The duration of the sync of its file.
     pub sync: Duration,
@@ -23,17 +23,21 @@ pub struct Received {
 /// [`crate::Storage::replace_with`].
 ///
 /// # Errors
-/// See [`ReceiveError`]. The new file is removed. If a file already existed, it is refused and not changed.
-pub fn receive(path: &Path, reader: &mut dyn Read) -> Result<Received, ReceiveError> {
-    let mut database = Builder::create(path, Syncs::InSteps)?;
-    let mut source = Source { reader: BufReader::new(reader), offset: 0, checksum: 0 };
+/// See [`ReceiveError`]. The new files are removed. If a file already existed, it is refused and not changed.
+pub fn receive(
+    path: &Path,
+    compression: Compression,
+    reader: &mut dyn Read,
+) -> Result<Received, ReceiveError> {
+    let mut database = Builder::create(path, compression)?;
+    let mut source = Source { reader: BufReader::with_capacity(256 << 10, reader), offset: 0, checksum: 0 };
     let consistent_index = read_header(&mut source)?;
     let mut last = None;
     let mut count = 0u64;
     while let Some((bucket, key, value)) = read_row(&mut source, &last)? {
         count += 1;
-        last = Some((bucket, key.clone()));
-        database.push(bucket, key, value)?;
+        database.push(bucket, &key, &value)?;
+        last = Some((bucket, key));
     }
     read_end(&mut source, count)?;
     let sync = database.finish(consistent_index)?;

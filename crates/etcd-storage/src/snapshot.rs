@@ -2,22 +2,25 @@
 
 use std::io::{self, Write};
 use std::ops::{Bound, ControlFlow};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use etcd_metrics::Histogram;
 
+use crate::disk::Disk;
 use crate::frame::{MAGIC, MAX_KEY_BYTES, MAX_VALUE_BYTES, VERSION};
+use crate::read::with_values;
 use crate::view::View;
-use crate::{Bucket, ReadError, SnapshotError, buffer};
+use crate::{Bucket, Compression, OpenError, Options, ReadError, Row, SnapshotError, database};
 
 /// Size of the chunks that are given to the writer, in bytes.
-const CHUNK_BYTES: usize = 64 << 10;
+const CHUNK_BYTES: usize = 256 << 10;
 
 /// The database at the moment when the snapshot was taken.
 ///
-/// While a snapshot exists, its pages are not reused, so the file grows with every write.
+/// While a snapshot exists, its pages and segments are not freed, so the use of the disk grows with every write.
 #[derive(Clone)]
 pub struct Snapshot {
     view: Arc<View>,
@@ -29,9 +32,35 @@ impl Snapshot {
         Self { view, times }
     }
 
-    /// Returns the mark of the newest batch in the snapshot.
+    /// Opens the database of a stopped program for reading, in the current format or an older one. The file is locked
+    /// until all clones are dropped. Its rows, its format and its segments are not changed.
+    ///
+    /// # Errors
+    /// [`OpenError::Locked`] if the file is in use, [`OpenError::MissingValues`] if it was copied without its
+    /// segments; see [`OpenError`] for others.
+    pub fn open(path: &Path) -> Result<Self, OpenError> {
+        let options = Options::new(path);
+        let disk = Disk::open(database::open(path, &options)?, &options)?;
+        let view = disk.view()?;
+        disk.retire();
+        Ok(Self::new(view, Histogram::default()))
+    }
+
+    /// Returns the index of the newest batch in the snapshot.
     pub fn consistent_index(&self) -> u64 {
-        self.view.meta().consistent_index
+        self.view.manifest.consistent_index
+    }
+
+    /// Returns the size of all keys and values in bytes, uncompressed.
+    pub fn bytes(&self) -> u64 {
+        self.view.manifest.bytes
+    }
+
+    /// Returns the compression for a copy: none if there are large values, and none of them is compressed.
+    pub fn compression(&self) -> Compression {
+        let segments = &self.view.manifest.segments;
+        let is_plain = !segments.is_empty() && segments.values().all(|usage| !usage.is_compressed);
+        if is_plain { Compression::None } else { Compression::Zstd }
     }
 
     /// Returns the value of `key`.
@@ -51,24 +80,29 @@ impl Snapshot {
         bucket: Bucket,
         start: Bound<&[u8]>,
         end: Bound<&[u8]>,
-        mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
+        visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<()>,
     ) -> Result<(), ReadError> {
-        if !buffer::is_valid(start, end) {
-            return Ok(());
-        }
-        for row in self.view.range(bucket, start, end)? {
-            let (key, value) = row.map_err(|source| ReadError::database(bucket, source))?;
-            if visit(key.value(), value.value()).is_break() {
-                return Ok(());
-            }
-        }
-        Ok(())
+        self.scan(bucket, start, end, with_values(visit))
+    }
+
+    /// Like [`Self::range`], but large values are only read if `visit` asks for them.
+    ///
+    /// # Errors
+    /// If the database could not be read, or the error of `visit`.
+    pub fn scan<E: From<ReadError>>(
+        &self,
+        bucket: Bucket,
+        start: Bound<&[u8]>,
+        end: Bound<&[u8]>,
+        visit: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>, E>,
+    ) -> Result<(), E> {
+        self.view.scan(bucket, (start, end), visit).map(drop)
     }
 
     /// Sends the whole database to `writer`, in the format of [`crate::receive`]. Returns the number of
     /// bytes.
     ///
-    /// The stream does not depend on the layout of the database file.
+    /// The stream does not depend on the format of the database: its values are not compressed.
     ///
     /// # Errors
     /// If the database could not be read, or the writer failed.
@@ -78,13 +112,12 @@ impl Snapshot {
         sink.chunk.extend_from_slice(MAGIC);
         sink.chunk.extend_from_slice(&VERSION.to_le_bytes());
         sink.chunk.extend_from_slice(&self.consistent_index().to_le_bytes());
-        let mut rows = 0u64;
+        let (mut rows, mut buffer) = (0u64, Vec::new());
         for bucket in Bucket::ALL {
-            for row in self.view.range(bucket, Bound::Unbounded, Bound::Unbounded)? {
-                let (key, value) = row.map_err(|source| ReadError::database(bucket, source))?;
-                sink.row(bucket, key.value(), value.value())?;
+            self.scan(bucket, Bound::Unbounded, Bound::Unbounded, |row| {
                 rows += 1;
-            }
+                sink.row(bucket, row.key(), row.value(&mut buffer)?).map(ControlFlow::Continue)
+            })?;
         }
         sink.chunk.push(0);
         sink.chunk.extend_from_slice(&rows.to_le_bytes());
@@ -98,17 +131,9 @@ impl Snapshot {
         self.times.observe(took);
     }
 
-    /// The number of bytes that [`Snapshot::write_to`] sends, from the sizes that are stored beside the rows.
-    #[cfg(test)]
-    pub(crate) fn encoded_len(&self) -> Result<u64, ReadError> {
-        use crate::frame::{END_BYTES, HEADER_BYTES, ROW_BYTES, TRAILER_BYTES};
-        let rows = self.view.rows()?;
-        let around = HEADER_BYTES + END_BYTES + TRAILER_BYTES;
-        Ok(self.view.meta().bytes + rows * ROW_BYTES as u64 + around as u64)
-    }
-
     /// Returns the CRC-32C of all buckets, sorted by name: the name of each bucket, followed by its keys and
-    /// values. Rows for which `is_ignored` returns true are left out.
+    /// values. Rows for which `is_ignored` returns true are left out. All values are read, and so compared
+    /// with their checksums.
     ///
     /// # Errors
     /// If the database could not be read.
@@ -123,8 +148,7 @@ impl Snapshot {
             hash = crc32c::crc32c_append(hash, bucket.name().as_bytes());
             self.range(bucket, Bound::Unbounded, Bound::Unbounded, |key, value| {
                 if !is_ignored(bucket, key) {
-                    hash = crc32c::crc32c_append(hash, key);
-                    hash = crc32c::crc32c_append(hash, value);
+                    hash = crate::checksum::extend(hash, key, value);
                 }
                 ControlFlow::Continue(())
             })?;

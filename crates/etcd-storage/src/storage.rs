@@ -1,22 +1,27 @@
 //! The handle of a storage.
 
-use std::fs::{self, File};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use etcd_metrics::Histogram;
 use parking_lot::Mutex;
 use tracing::info;
 
-use crate::defragment::remove_leftover;
-use crate::shared::{Disk, Shared, counted};
-use crate::view::View;
+use crate::database::{self, FORMAT};
+use crate::defragment::leftover;
+use crate::disk::Disk;
+use crate::shared::Shared;
+use crate::upgrade::upgrade;
 use crate::{
-    Batch, OpenError, Options, ReadError, ReplaceError, Snapshot, SnapshotError, WriteError, committer,
-    database,
+    Batch, Compression, OpenError, Options, ReadError, ReplaceError, Size, Snapshot, SnapshotError,
+    WriteError, committer, files, values_directory,
 };
+
+/// The delay of [`Storage::commit_soon`]. It limits the rate of such commits.
+const SOON: Duration = Duration::from_millis(100);
 
 /// An open database. Clones are handles of the same one.
 ///
@@ -27,53 +32,27 @@ pub struct Storage {
     handle: Arc<Handle>,
 }
 
-/// The size of the database file in bytes, as of the last commit.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Size {
-    /// Size on the disk.
-    pub total: u64,
-    /// Approximate size of the rows. The rest is free for new rows.
-    pub in_use: u64,
-    /// Approximate size of the pages with rows in a file of Go's etcd, including pages that are free now.
-    pub in_etcd: u64,
-    /// The part of `in_etcd` that is not free.
-    pub used_in_etcd: u64,
-}
-
-impl Size {
-    /// Returns the size that counts for a quota: that of a file of Go's etcd with the same data, if it is smaller
-    /// than this file. An empty database counts 20 KiB.
-    pub const fn counted(self) -> u64 {
-        counted(self.total, self.in_use, self.in_etcd)
-    }
-
-    /// Returns the part of [`counted`](Self::counted) that is in use. The rest was freed by deletes, and a
-    /// defragmentation returns it. As in etcd, the empty database and the unused ends of pages are in use.
-    pub fn counted_in_use(self) -> u64 {
-        let (all, empty) = (self.counted(), counted(0, 0, 0));
-        let used = (u128::from(all - empty) * u128::from(self.used_in_etcd)).checked_div(self.in_etcd.into());
-        let used = used.and_then(|used| u64::try_from(used).ok()).unwrap_or(u64::MAX);
-        empty.saturating_add(used.max(self.in_use)).min(all)
-    }
-}
-
 struct Handle {
     shared: Arc<Shared>,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Storage {
-    /// Opens the database file, or creates it, and starts the committer.
+    /// Opens the database, or creates it, and starts the committer. Removes what a crash has left, and converts a
+    /// database of an older format. To read a database without such changes, use [`Snapshot::open`].
     ///
     /// # Errors
     /// [`OpenError::Locked`] if another handle has the file open; see [`OpenError`] for others.
     pub fn open(options: Options) -> Result<Self, OpenError> {
-        remove_leftover(&options.path)
-            .map_err(|source| OpenError::File { path: options.path.clone(), source })?;
-        let (database, file) = database::open(&options)?;
-        let disk = Disk::new(database, file);
-        let view = open_view(&disk, &options.path)?;
-        info!(path = %options.path.display(), consistent_index = view.meta().consistent_index, "opened backend db");
+        let mut disk = Disk::open(database::open_or_create(&options)?, &options)?;
+        remove_leftovers(&disk, options.owns_directory)?;
+        if disk.format != FORMAT {
+            upgrade(&disk, &options)?;
+            disk = Disk::open(database::open(&options.path, &options)?, &options)?;
+        }
+        let view = disk.view()?;
+        let consistent_index = view.manifest.consistent_index;
+        info!(path = %options.path.display(), consistent_index, "opened backend db");
         let shared = Arc::new(Shared::new(options, disk, view));
         let thread = std::thread::Builder::new()
             .name("storage-commit".into())
@@ -95,8 +74,8 @@ impl Storage {
         self.shared().write(batch)
     }
 
-    /// Commits all changes that were written before the call, and waits for the commit. Returns the durable
-    /// mark.
+    /// Commits all changes that were written before the call, and waits for the commit. Returns the
+    /// [durable index](Self::durable_index).
     ///
     /// # Errors
     /// If the commit failed, or the storage was closed.
@@ -118,7 +97,12 @@ impl Storage {
         Ok(self.durable_index())
     }
 
-    /// Returns the mark of the newest durable batch. All earlier batches are durable, too.
+    /// Starts the next commit within 100 ms, and does not wait for it.
+    pub fn commit_soon(&self) {
+        self.shared().schedule(SOON);
+    }
+
+    /// Returns the index of the newest durable batch. All earlier batches are durable, too.
     pub fn durable_index(&self) -> u64 {
         self.shared().durable.load(Ordering::Acquire)
     }
@@ -144,52 +128,58 @@ impl Storage {
         &self.shared().snapshot_times
     }
 
-    /// Returns the size of the file, as of the last commit.
+    /// Returns the option with which the storage was opened.
+    pub fn compression(&self) -> Compression {
+        self.shared().options.compression
+    }
+
+    /// Returns the use of the disk, as of the last commit.
     pub fn size(&self) -> Size {
-        self.shared().size()
+        *self.shared().size.lock()
     }
 
-    /// Returns the size that counts for a quota, in bytes.
+    /// Returns the size that counts for a quota, in bytes: that of a defragmented file of Go's etcd with the same data.
+    /// It does not depend on compression. An empty database counts 20 KiB.
     ///
-    /// This is [`Size::counted`], with the changes that are not committed yet.
+    /// New rows count at once. Deleted rows count until the next commit.
     pub fn counted_size(&self) -> u64 {
-        self.shared().counted()
+        self.shared().counted.load(Ordering::Relaxed)
     }
 
-    /// Replaces the current database by the file at `path`, for example one from [`crate::receive`].
+    /// Replaces the current database by the one at `path` in the same directory, for example from [`crate::receive`].
     ///
     /// The file is synced and renamed to the path of the current one. The content of the current database and
     /// of the buffer is dropped; all handles continue with the new content. The caller must make sure that
     /// there are no writes in the meantime.
     ///
     /// # Errors
-    /// See [`ReplaceError`]. The current database stays unchanged.
+    /// See [`ReplaceError`].
     pub fn replace_with(&self, path: &Path) -> Result<(), ReplaceError> {
         let shared = self.shared();
         let mut disk = shared.disk.lock();
         shared.state.read().check()?;
-        let options = Options { path: path.to_owned(), ..shared.options.clone() };
-        let (database, file) = database::open(&options)?;
-        let new = Disk::new(database, file);
-        let view = Arc::new(open_view(&new, path)?);
-        move_over(&new.file, path, &shared.options.path)?;
-        let meta = view.meta();
+        let new = Disk::open(database::open(path, &shared.options)?, &shared.options)?;
+        if new.format != FORMAT {
+            return Err(
+                OpenError::Format { path: path.to_owned(), found: new.format, supported: FORMAT }.into()
+            );
+        }
+        let manifest = new.encoder.manifest.clone();
+        let old_directory = disk.as_ref().map(|old| Arc::clone(old.directory()));
+        let mut dropped = None;
+        let old = shared.switch_to(&mut disk, new, path, |state| {
+            state.consistent_index = manifest.consistent_index;
+            state.dirty = false;
+            dropped = Some((std::mem::take(&mut state.active), state.frozen.take()));
+        })?;
         // A running defragmentation of the old database has to stop.
         *shared.journal.lock() = None;
-        let old = {
-            let mut state = shared.state.write();
-            state.consistent_index = meta.consistent_index;
-            state.dirty = false;
-            let active = std::mem::take(&mut state.active);
-            (active, state.frozen.take(), state.view.replace(view))
-        };
-        drop(old);
-        shared.durable.store(meta.consistent_index, Ordering::Release);
-        shared.measure(&new);
-        if let Some(old) = disk.replace(new) {
-            old.retire();
-        }
-        info!(consistent_index = meta.consistent_index, "replaced database");
+        shared.durable.store(manifest.consistent_index, Ordering::Release);
+        // If this fails, the next start removes them.
+        let _removed = old_directory.map(|directory| directory.remove_unused(&manifest));
+        drop(disk);
+        drop((old, dropped));
+        info!(consistent_index = manifest.consistent_index, "replaced database");
         Ok(())
     }
 
@@ -237,20 +227,11 @@ impl Drop for Handle {
     }
 }
 
-pub(crate) fn open_view(disk: &Disk, path: &Path) -> Result<View, OpenError> {
-    disk.view().map_err(|source| OpenError::Prepare { path: path.to_owned(), source: Box::new(source) })
-}
-
-/// Syncs `file`, which is at `from`, and renames it to `to`.
-pub(crate) fn move_over(file: &File, from: &Path, to: &Path) -> Result<(), ReplaceError> {
-    file.sync_all()
-        .and_then(|()| fs::rename(from, to))
-        .and_then(|()| sync_parent(to))
-        .map_err(|source| ReplaceError::Rename { from: from.to_owned(), to: to.to_owned(), source })
-}
-
-/// Makes the name of a file durable.
-pub(crate) fn sync_parent(path: &Path) -> std::io::Result<()> {
-    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    File::open(parent.unwrap_or_else(|| Path::new(".")))?.sync_all()
+/// Removes the files and values that no commit points to. `disk` has the lock, so nobody else is writing them.
+fn remove_leftovers(disk: &Disk, owns_directory: bool) -> Result<(), OpenError> {
+    let (copy, directory, manifest) = (leftover(&disk.path), disk.directory(), &disk.encoder.manifest);
+    files::remove(&copy).map_err(OpenError::file(&copy))?;
+    let removed = directory.remove_unused(manifest).and_then(|()| directory.truncate(manifest));
+    let removed = removed.and_then(|()| if owns_directory { directory.remove_foreign() } else { Ok(()) });
+    removed.map_err(OpenError::file(&values_directory(&disk.path)))
 }

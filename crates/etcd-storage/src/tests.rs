@@ -7,23 +7,30 @@ mod faults;
 mod model;
 mod open;
 mod snapshot;
+mod upgrade;
+mod values;
 
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::{Bucket, Options, Storage};
+use rand::rngs::SmallRng;
+use rand::{RngCore as _, SeedableRng as _};
+
+use crate::manifest::Manifest;
+use crate::{Bucket, Options, ReadError, Snapshot, Storage, values_directory};
 
 /// The rows of all buckets.
 type Content = BTreeMap<(Bucket, Vec<u8>), Vec<u8>>;
 
-/// Returns options with which commits happen only on request.
+/// Returns options with which commits happen only on request, and a few values fill a segment.
 fn manual(path: &Path) -> Options {
     let mut options = Options::new(path);
     options.batch_interval = Duration::from_secs(3600);
     options.batch_limit = usize::MAX;
     options.cache_bytes = 1 << 20;
+    options.segment_bytes = 8 << 10;
     options.no_sync = true;
     options
 }
@@ -44,4 +51,76 @@ fn content(storage: &Storage) -> Content {
             .unwrap();
     }
     content
+}
+
+fn content_of(snapshot: &Snapshot) -> Content {
+    let mut content = Content::new();
+    for bucket in Bucket::ALL {
+        let visit = |key: &[u8], value: &[u8]| {
+            content.insert((bucket, key.to_vec()), value.to_vec());
+            ControlFlow::Continue(())
+        };
+        snapshot.range(bucket, Bound::Unbounded, Bound::Unbounded, visit).unwrap();
+    }
+    content
+}
+
+/// Returns an encoded `mvccpb.KeyValue` with a key before the value, and a lease after it.
+fn pair(value: &[u8]) -> Vec<u8> {
+    let mut pair = b"\x0a\x01k\x2a".to_vec();
+    prost::encode_length_delimiter(value.len(), &mut pair).unwrap();
+    [&pair, value, b"\x30\x07"].concat()
+}
+
+/// Returns bytes that do not compress.
+fn noise(seed: u64, len: usize) -> Vec<u8> {
+    let mut bytes = vec![0; len];
+    SmallRng::seed_from_u64(seed).fill_bytes(&mut bytes);
+    bytes
+}
+
+/// Returns bytes that compress to about half.
+fn text(seed: u64, len: usize) -> Vec<u8> {
+    [noise(seed, len / 2), vec![b'x'; len - len / 2]].concat()
+}
+
+/// Returns the sorted paths of all segments beside a database.
+fn segment_files(path: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(values_directory(path)).into_iter().flatten();
+    let mut files: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+    files.sort();
+    files
+}
+
+/// Checks that the manifest of the last commit counts exactly its rows, and that the directory has no other files.
+fn check_files(storage: &Storage) {
+    let view = storage.shared().state.read().view.clone().unwrap();
+    let mut counted = Manifest::default();
+    for bucket in Bucket::ALL {
+        let scanned = view.scan(bucket, (Bound::Unbounded, Bound::Unbounded), |row| {
+            counted.add(row.key(), &row.stored);
+            Ok::<_, ReadError>(ControlFlow::Continue(()))
+        });
+        assert!(scanned.unwrap().is_continue());
+    }
+    let summary = |manifest: &Manifest| {
+        let live =
+            manifest.segments.iter().map(|(id, usage)| (*id, usage.live)).filter(|(_, live)| *live > 0);
+        (manifest.bytes, manifest.etcd_bytes, manifest.redb_bytes, live.collect::<Vec<_>>())
+    };
+    assert_eq!(summary(&view.manifest), summary(&counted));
+    assert!(
+        view.manifest.segments.len() <= counted.segments.len() + 1,
+        "only the active segment may be dead"
+    );
+
+    let path = &storage.shared().options.path;
+    let files: Vec<_> =
+        segment_files(path).into_iter().map(|file| (file.metadata().unwrap().len(), file)).collect();
+    let listed =
+        view.manifest.segments.iter().map(|(id, usage)| (usage.len, view.segments[id].path().to_owned()));
+    assert_eq!(files, listed.collect::<Vec<_>>());
+    for entry in std::fs::read_dir(path.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path()) {
+        assert!(entry.extension().is_none(), "{} is left", entry.display());
+    }
 }

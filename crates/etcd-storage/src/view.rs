@@ -1,21 +1,32 @@
 //! The database after one commit.
 
-use std::ops::Bound;
+use std::ops::{Bound, ControlFlow};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use redb::{Database, ReadOnlyTable, ReadableDatabase as _, ReadableTable as _, ReadableTableMetadata as _};
+use redb::{Database, ReadOnlyTable, ReadableDatabase as _, ReadableTable as _};
 
-use crate::database::{self, Meta};
-use crate::{Bucket, ReadError};
+use crate::database::{self, FIRST_FORMAT};
+use crate::disk::Disk;
+use crate::manifest::Manifest;
+use crate::stored::Stored;
+use crate::values::{Segment, Segments};
+use crate::{Bucket, ReadError, Row, buffer};
 
 type Table = ReadOnlyTable<&'static [u8], &'static [u8]>;
 
-/// The tables of one commit. They are opened once, and all readers share them until the next commit.
+/// The start and the end of a range of keys.
+pub(crate) type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
+
+/// The tables and segments of one commit. They are opened once, and all readers share them until the next commit.
 pub(crate) struct View {
     tables: [Table; Bucket::ALL.len()],
-    meta: Meta,
+    pub(crate) manifest: Manifest,
+    pub(crate) segments: Segments,
+    has_checksums: bool,
+    path: PathBuf,
     _keeper: Arc<Keeper>,
 }
 
@@ -32,62 +43,83 @@ impl Keeper {
 
 impl View {
     /// Opens the tables of the last commit. All of them must exist.
-    pub(crate) fn open(database: &Database, keeper: &Arc<Keeper>) -> Result<Self, redb::Error> {
-        let transaction = database.begin_read()?;
+    pub(crate) fn open(disk: &Disk) -> Result<Self, redb::Error> {
+        let transaction = disk.database.begin_read()?;
         let mut tables = Vec::with_capacity(Bucket::ALL.len());
         for bucket in Bucket::ALL {
             tables.push(transaction.open_table(database::table(bucket))?);
         }
-        let meta = Meta::read(&transaction.open_table(database::META)?)?;
-        let tables =
-            <[Table; Bucket::ALL.len()]>::try_from(tables).expect("one table was pushed for each bucket");
-        Ok(Self { tables, meta, _keeper: Arc::clone(keeper) })
-    }
-
-    /// Returns the values that are stored beside the buckets.
-    pub(crate) fn meta(&self) -> Meta {
-        self.meta
+        Ok(Self {
+            tables: tables.try_into().expect("one table was pushed for each bucket"),
+            manifest: disk.encoder.manifest.clone(),
+            segments: disk.encoder.segments.clone(),
+            has_checksums: disk.format != FIRST_FORMAT,
+            path: disk.path.clone(),
+            _keeper: Arc::clone(&disk.keeper),
+        })
     }
 
     /// Returns a copy of the value of one key.
     pub(crate) fn get(&self, bucket: Bucket, key: &[u8]) -> Result<Option<Bytes>, ReadError> {
-        let found = self.table(bucket).get(key).map_err(|source| ReadError::database(bucket, source))?;
-        Ok(found.map(|value| Bytes::copy_from_slice(value.value())))
+        self.visit(bucket, key, |row| row.map(Row::to_bytes).transpose())
     }
 
-    /// Calls `visit` with the value of one key, without a copy.
-    pub(crate) fn visit<T>(
+    /// Calls `visit` with the row of one key.
+    pub(crate) fn visit<T, E: From<ReadError>>(
         &self,
         bucket: Bucket,
         key: &[u8],
-        visit: impl FnOnce(Option<&[u8]>) -> T,
-    ) -> Result<T, ReadError> {
-        let found = self.table(bucket).get(key).map_err(|source| ReadError::database(bucket, source))?;
-        Ok(visit(found.as_ref().map(redb::AccessGuard::value)))
+        visit: impl FnOnce(Option<&Row<'_>>) -> Result<T, E>,
+    ) -> Result<T, E> {
+        match self.table(bucket).get(key).map_err(|source| self.unreadable(bucket, source))? {
+            Some(encoded) => visit(Some(&self.decode(bucket, key, encoded.value())?)),
+            None => visit(None),
+        }
     }
 
-    /// Returns the rows in a range of keys in ascending order. The range must be valid.
-    pub(crate) fn range(
+    /// Calls `visit` with the rows in a range of keys in ascending order, until it breaks or fails.
+    pub(crate) fn scan<E: From<ReadError>>(
         &self,
         bucket: Bucket,
-        start: Bound<&[u8]>,
-        end: Bound<&[u8]>,
-    ) -> Result<redb::Range<'static, &'static [u8], &'static [u8]>, ReadError> {
-        self.table(bucket).range::<&[u8]>((start, end)).map_err(|source| ReadError::database(bucket, source))
+        bounds: Bounds<'_>,
+        mut visit: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>, E>,
+    ) -> Result<ControlFlow<()>, E> {
+        if !buffer::is_valid(bounds.0, bounds.1) {
+            return Ok(ControlFlow::Continue(()));
+        }
+        let unreadable = |source| self.unreadable(bucket, source);
+        for row in self.table(bucket).range::<&[u8]>(bounds).map_err(unreadable)? {
+            let (key, encoded) = row.map_err(unreadable)?;
+            if visit(&self.decode(bucket, key.value(), encoded.value())?)?.is_break() {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+        Ok(ControlFlow::Continue(()))
     }
 
     /// Returns the last key of a bucket, or `None` if it is empty.
     pub(crate) fn last(&self, bucket: Bucket) -> Result<Option<Bytes>, ReadError> {
-        let last = self.table(bucket).last().map_err(|source| ReadError::database(bucket, source))?;
+        let last = self.table(bucket).last().map_err(|source| self.unreadable(bucket, source))?;
         Ok(last.map(|(key, _)| Bytes::copy_from_slice(key.value())))
     }
 
-    /// Returns the number of rows in all buckets.
-    pub(crate) fn rows(&self) -> Result<u64, ReadError> {
-        Bucket::ALL.into_iter().try_fold(0, |rows, bucket| {
-            let len = self.table(bucket).len().map_err(|source| ReadError::database(bucket, source))?;
-            Ok(rows + len)
-        })
+    pub(crate) fn segment(&self, id: u32) -> Option<&Segment> {
+        self.segments.get(&id).map(Arc::as_ref)
+    }
+
+    /// Returns the error for a corrupt row in the database file.
+    pub(crate) fn corrupt(&self, bucket: Bucket, key: &[u8]) -> ReadError {
+        ReadError::corrupt(&self.path, bucket, key)
+    }
+
+    fn decode<'a>(&'a self, bucket: Bucket, key: &'a [u8], encoded: &'a [u8]) -> Result<Row<'a>, ReadError> {
+        let stored =
+            if self.has_checksums { Stored::decode(key, encoded) } else { Some(Stored::inline(encoded)) };
+        Ok(Row { view: self, bucket, key, stored: stored.ok_or_else(|| self.corrupt(bucket, key))? })
+    }
+
+    fn unreadable(&self, bucket: Bucket, source: redb::StorageError) -> ReadError {
+        ReadError::Database { path: self.path.clone(), bucket: bucket.name(), source: Box::new(source) }
     }
 
     fn table(&self, bucket: Bucket) -> &Table {

@@ -12,7 +12,7 @@ use etcd_mvcc::{bump_rows, parse_row_key};
 use etcd_proto::raftpb::ConfState;
 use etcd_proto::walpb;
 use etcd_snapshot::{Content, Rows as _};
-use etcd_storage::{Bucket, Syncs};
+use etcd_storage::Bucket;
 use etcd_wal::{FsDisk, Metadata, Options, Wal};
 
 use crate::data_dir::{DataDir, Staged};
@@ -44,6 +44,7 @@ pub(crate) fn restore(backup: Database, bump: u64, target: &Target<'_>) -> Resul
     }
     let staged = data_dir.stage(target.wal_dir)?;
     let (index, conf_state) = write_log(&staged, target.cluster)?;
+    let compression = backup.compression();
     let mut content = etcd_snapshot::restored(backup)?;
     for member in &target.cluster.members {
         content.put(records::member(member));
@@ -53,7 +54,7 @@ pub(crate) fn restore(backup: Database, bump: u64, target: &Target<'_>) -> Resul
     if bump > 0 {
         bump_revision(&mut content, bump)?;
     }
-    content.write_database(&staged.paths.database, index, Syncs::AtEnd)?;
+    content.write_database(&staged.paths.database, index, compression)?;
     staged.install()
 }
 

@@ -10,7 +10,7 @@ use etcd_convert::{
 };
 use etcd_membership::ClusterVersion;
 use etcd_snapshot::{Content, Rows as _, STORAGE_VERSION};
-use etcd_storage::Bucket;
+use etcd_storage::{Bucket, Options, Storage};
 
 use crate::database;
 
@@ -32,10 +32,23 @@ pub(crate) fn defragment(data_dir: &Path, lock_timeout: LockTimeout) -> Result<(
     let path = Location::new(data_dir, None).database;
     let database = database::open(&path, lock_timeout)?;
     let _lock = database.lock()?;
-    let before = fs::metadata(&path)?.len();
+    let (kind, before) = (database.kind(), size(&path)?);
     replace(database, &path, Content::new)?;
-    let after = fs::metadata(&path)?.len();
+    if kind == Kind::Rust {
+        // This removes the segments of the old database.
+        let mut options = Options::new(&path);
+        options.owns_directory = true;
+        Storage::open(options)?.close()?;
+    }
+    let after = size(&path)?;
     Ok((path, [before, after]))
+}
+
+/// Returns the size of a database file and of the large values beside it, in bytes.
+fn size(path: &Path) -> Result<u64> {
+    let segments = fs::read_dir(etcd_storage::values_directory(path)).into_iter().flatten();
+    let files = segments.map(|entry| entry?.metadata()).chain([path.metadata()]);
+    Ok(files.map(|file| file.map(|file| file.len())).sum::<std::io::Result<u64>>()?)
 }
 
 /// Converts the database of Go's etcd to the format of another version. `force` skips the checks.
@@ -87,10 +100,10 @@ pub(crate) fn migrate(
 
 /// Replaces the database by a new file of the same type. `change` returns the new rows.
 fn replace(database: Database, path: &Path, change: impl FnOnce(Database) -> Content) -> Result<()> {
-    let (kind, applied) = (database.kind(), database.applied()?);
+    let (kind, applied, compression) = (database.kind(), database.applied()?, database.compression());
     let new = path.with_extension("unfinished");
-    kind.write(change(database), applied, &new)?;
-    Owner::of(path)?.apply_to_file(&new)?;
+    kind.write(change(database), applied, compression, &new)?;
+    Owner::of(path)?.apply_to_database(&new)?;
     fs::rename(&new, path).with_context(|| format!("cannot replace {}", path.display()))?;
     Ok(sync_directory(path.parent().unwrap_or(path))?)
 }

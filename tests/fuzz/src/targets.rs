@@ -190,7 +190,7 @@ fn jwt(data: &[u8]) {
 fn snapshot(data: &[u8]) {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let path = directory.path().join("received");
-    let outcome = etcd_storage::receive(&path, &mut &data[..]);
+    let outcome = etcd_storage::receive(&path, etcd_storage::Compression::Zstd, &mut &data[..]);
     let is_there = path.metadata().is_ok();
     assert_eq!(is_there, outcome.is_ok(), "there must be a file only after a success: {outcome:?}");
 }

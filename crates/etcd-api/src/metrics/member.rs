@@ -44,10 +44,14 @@ impl Collector for Member {
             ("etcd_server_proposals_committed_total", "The committed Raft index", status.index as i64),
             ("etcd_server_proposals_applied_total", "The applied Raft index", status.applied_index as i64),
             ("etcd_server_quota_backend_bytes", "The storage quota in bytes", status.quota.max(0)),
-            ("etcd_mvcc_db_total_size_in_bytes", "The size of the database file in bytes", status.db_size),
+            (
+                "etcd_mvcc_db_total_size_in_bytes",
+                "The size that counts for the quota in bytes",
+                status.db_size,
+            ),
             (
                 "etcd_debugging_mvcc_db_total_size_in_bytes",
-                "The size of the database file in bytes; an older name",
+                "The size that counts for the quota in bytes; an older name",
                 status.db_size,
             ),
             ("etcd_mvcc_db_total_size_in_use_in_bytes", "The bytes of the database in use", status.db_in_use),

@@ -296,7 +296,7 @@ fn an_alarm_blocks_puts_until_it_is_cleared_even_after_restarts_and_snapshots() 
     first.machine.storage.snapshot().unwrap().write_to(&mut bytes).unwrap();
     let mut second = Fixture::new();
     let received = second.dir.path().join("received");
-    etcd_storage::receive(&received, &mut bytes.as_slice()).unwrap();
+    etcd_storage::receive(&received, etcd_storage::Compression::Zstd, &mut bytes.as_slice()).unwrap();
     second.machine.storage.replace_with(&received).unwrap();
     second.machine.reload(first.machine.applied(), &mut second.seen).unwrap();
     for mut fixture in [first, second] {
@@ -324,7 +324,7 @@ fn equal_logs_and_snapshots_lead_to_equal_states() {
 
     let mut second = Fixture::new();
     let received = second.dir.path().join("received");
-    etcd_storage::receive(&received, &mut bytes.as_slice()).unwrap();
+    etcd_storage::receive(&received, etcd_storage::Compression::Zstd, &mut bytes.as_slice()).unwrap();
     second.machine.storage.replace_with(&received).unwrap();
     let index = first.machine.applied();
     second.machine.reload(index, &mut second.seen).unwrap();

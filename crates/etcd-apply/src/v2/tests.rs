@@ -150,7 +150,7 @@ fn keys_survive_restarts_and_snapshots() {
     first.storage.snapshot().unwrap().write_to(&mut bytes).unwrap();
     let mut second = Fixture::new();
     let received = second.dir.path().join("received");
-    etcd_storage::receive(&received, &mut bytes.as_slice()).unwrap();
+    etcd_storage::receive(&received, etcd_storage::Compression::Zstd, &mut bytes.as_slice()).unwrap();
     second.storage.replace_with(&received).unwrap();
     let (sender, seen) = std::sync::mpsc::channel();
     let sink = Box::new(move |event: &Arc<etcd_v2store::Event>| sender.send(event.index()).is_ok());

@@ -68,6 +68,8 @@ pub struct Config {
     /// Maximum number of changes in one commit of the database.
     #[serde(deserialize_with = "fields::count")]
     pub backend_batch_limit: usize,
+    /// Whether large values are compressed on the disk.
+    pub backend_compression: bool,
     /// Maximum number of operations in a transaction.
     #[serde(deserialize_with = "fields::count")]
     pub max_txn_ops: usize,

@@ -80,14 +80,15 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "backend-batch-interval",
         Duration,
         "0s",
-        "Maximum time between a change and its commit to the database; 0 means 100ms.",
+        "Maximum time between a change and its commit to the database; 0 means 5s.",
     ),
     flag(
         "backend-batch-limit",
         Int,
         "0",
-        "Maximum number of changes in one commit of the database; 0 means 10000.",
+        "Maximum number of changes in one commit of the database; 0 means 5000.",
     ),
+    flag("backend-compression", Bool, "true", "Compress large values on the disk."),
     flag("max-txn-ops", Uint, "128", "Maximum number of operations in a transaction."),
     flag("max-request-bytes", Uint, "1572864", "Maximum size of a client request, in bytes."),
     flag(

@@ -26,8 +26,8 @@ fn a_configuration_without_flags() {
     assert_eq!(config.initial_cluster_state, ClusterState::New);
     assert_eq!(config.max_request_bytes, 1_572_864);
     assert_eq!(config.max_concurrent_streams, u32::MAX);
-    assert_eq!(config.backend_batch_interval, Duration::from_millis(100));
-    assert_eq!(config.backend_batch_limit, 10_000);
+    assert_eq!(config.backend_batch_interval, Duration::from_secs(5));
+    assert_eq!(config.backend_batch_limit, 5_000);
     assert_eq!(config.compaction_batch_limit, 1000);
     assert_eq!(config.compaction_sleep_interval, Duration::from_millis(10));
     assert_eq!(config.grpc_keepalive_interval, Duration::from_secs(7200));

@@ -99,6 +99,9 @@ impl<M: StateMachine> ApplyThread<M> {
         if let Some(position) = self.checkpoints.take_durable(self.machine.durable_index()) {
             self.tell(Control::Checkpoint(position));
         }
+        if self.checkpoints.is_waiting() {
+            self.machine.request_durability();
+        }
     }
 
     /// Sends to the `raft` thread. A closed channel means that the member is stopping.

@@ -294,7 +294,7 @@ fn readers_see_complete_revisions_while_databases_are_replaced() {
             let path = fixture.dir.path().join("other");
             let mut stream = Vec::new();
             fixture.storage.snapshot().unwrap().write_to(&mut stream).unwrap();
-            etcd_storage::receive(&path, &mut stream.as_slice()).unwrap();
+            etcd_storage::receive(&path, etcd_storage::Compression::Zstd, &mut stream.as_slice()).unwrap();
             let other = super::storage(&path);
             let (other_store, mut writer) = Store::open(other.clone(), options()).unwrap();
             for key in ["a", "b", "a", "b"] {

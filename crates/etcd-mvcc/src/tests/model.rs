@@ -318,7 +318,7 @@ fn run(steps: Vec<Step>) {
                 txn.put(&super::put("lost", "with the old database")).unwrap();
                 txn.commit().unwrap();
                 let path = fixture.dir.path().join("received");
-                receive(&path, &mut stream.as_slice()).unwrap();
+                receive(&path, etcd_storage::Compression::Zstd, &mut stream.as_slice()).unwrap();
                 fixture.storage.replace_with(&path).unwrap();
                 fixture.store.reload().unwrap();
                 check_leases(&fixture, &model);

@@ -196,6 +196,11 @@ impl EngineMetrics {
             ),
             ("etcd_debugging_auth_revision", "The revision of users and roles", self.users.revision()),
             (
+                "etcd_mvcc_db_disk_size_in_bytes",
+                "The disk space of the database file and its large values in bytes",
+                self.storage.size().on_disk,
+            ),
+            (
                 "etcd_disk_backend_durable_index",
                 "The raft index up to which the database is durable",
                 self.storage.durable_index(),

@@ -10,6 +10,7 @@ use etcd_consensus::{Raft, SubmitError};
 use etcd_membership::{ClusterId, Member, MemberId};
 use etcd_metrics::{Histogram, doubled};
 use etcd_proto::raftpb::Message;
+use etcd_storage::Compression;
 use etcd_telemetry::with_causes;
 use etcd_transport::{Node, ReceiveError};
 use prometheus_client::registry::Registry;
@@ -35,6 +36,8 @@ pub(crate) struct PeerNode {
     /// The members of the cluster until the log contains them.
     initial: Vec<Member>,
     snap_dir: PathBuf,
+    /// The option for received databases.
+    compression: Compression,
     mismatch: Arc<watch::Sender<Option<Mismatch>>>,
     received: ReceiveTimes,
 }
@@ -65,10 +68,11 @@ impl PeerNode {
         cluster: ClusterState,
         initial: Vec<Member>,
         snap_dir: PathBuf,
+        compression: Compression,
         mismatch: Arc<watch::Sender<Option<Mismatch>>>,
         received: ReceiveTimes,
     ) -> Self {
-        Self { raft, cluster, initial, snap_dir, mismatch, received }
+        Self { raft, cluster, initial, snap_dir, compression, mismatch, received }
     }
 }
 
@@ -150,6 +154,7 @@ impl Node for PeerNode {
         let received = etcd_snapshot::receive(
             &etcd_snapshot::received_path(&self.snap_dir, metadata.index),
             &metadata,
+            self.compression,
             database,
         )
         .map_err(|error| io::Error::other(with_causes(&error)))?;

@@ -12,7 +12,7 @@ const PUT_OVERHEAD: u64 = 256;
 
 /// The maximum size of a member's database.
 ///
-/// It limits the size that the file would have in Go's etcd, including free pages, so that members of both types reach
+/// It limits the size that the file would have in Go's etcd after a defragmentation, so that members of both types reach
 /// it with the same data: see [`etcd_storage::Storage::counted_size`].
 ///
 /// # Source
@@ -71,14 +71,6 @@ impl Quota {
     /// does not change constantly.
     pub(crate) fn has_room(self, size: u64) -> bool {
         self.limit().is_none_or(|limit| size < limit - limit / 10)
-    }
-
-    /// Returns whether a database of `size` bytes should be defragmented: it is near its limit, and would have enough
-    /// space after that. `in_use` is the size of its rows.
-    pub(crate) fn is_worth_defragmenting(self, size: u64, in_use: u64) -> bool {
-        // After a defragmentation, the file is about a third larger than its rows.
-        let after = in_use.saturating_add(in_use / 3);
-        !self.has_room(size) && self.has_room(after) && after < size - size / 4
     }
 }
 
@@ -175,12 +167,6 @@ mod tests {
         assert_eq!(
             states,
             [(false, true), (false, true), (true, true), (true, true), (true, false), (true, false)]
-        );
-        let worth = |size, in_use| quota.is_worth_defragmenting(size, in_use);
-        assert!(worth(1000, 100) && worth(1000, 500), "much is free");
-        assert!(
-            !worth(1000, 700) && !worth(800, 100) && !worth(2000, 1400),
-            "little is free, or there is room"
         );
         assert!(!Quota::new(-1).is_full(u64::MAX) && Quota::new(-1).has_room(u64::MAX));
     }

@@ -13,7 +13,7 @@ use etcd_mvcc::HashKv;
 use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
 use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
 use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType, UsageRequest, UsageResponse};
-use etcd_storage::{Bucket, DefragmentError, Defragmented, Size, Storage};
+use etcd_storage::{Bucket, DefragmentError, Defragmented, Storage};
 use etcd_telemetry::with_causes;
 use tracing::{info, warn};
 
@@ -31,11 +31,6 @@ impl ServerReplica {
     /// committed to the file yet.
     pub(crate) fn database_size(&self) -> u64 {
         self.0.storage.counted_size()
-    }
-
-    /// Returns the size of the file, and the approximate size of the rows in it, as of the last commit.
-    pub(crate) fn committed_size(&self) -> Size {
-        self.0.storage.size()
     }
 
     pub(crate) fn quota(&self) -> Quota {

@@ -95,7 +95,9 @@ fn is_needed(settings: &Settings) -> Result<bool, StartError> {
 }
 
 fn conversion(settings: &Settings) -> Conversion {
-    Conversion::new(Location::clone(&settings.paths), Kind::Rust)
+    let mut conversion = Conversion::new(Location::clone(&settings.paths), Kind::Rust);
+    conversion.compression = settings.disk.compression;
+    conversion
 }
 
 fn failure(settings: &Settings, source: ConvertError) -> StartError {

@@ -4,13 +4,13 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use super::{content, manual, open_manual};
-use crate::{Batch, Bucket, DefragmentError, Faults, Storage, receive};
+use super::{check_files, content, manual, open_manual, pair, text};
+use crate::{Batch, Bucket, Compression, DefragmentError, Faults, Options, Storage, receive};
 
 /// Appends a row of 4 KB, changes one of 50 other rows, and removes an old row.
 fn write(storage: &Storage, consistent_index: u64) {
     let mut batch = Batch::new(consistent_index);
-    batch.put(Bucket::KEY, consistent_index.to_be_bytes().to_vec(), vec![7; 4000]);
+    batch.put(Bucket::KEY, consistent_index.to_be_bytes().to_vec(), pair(&text(consistent_index, 4000)));
     batch.put(Bucket::LEASE, (consistent_index % 50).to_be_bytes().to_vec(), consistent_index.to_string());
     if consistent_index > 400 {
         batch.delete(Bucket::KEY, (consistent_index - 400).to_be_bytes().to_vec());
@@ -21,7 +21,8 @@ fn write(storage: &Storage, consistent_index: u64) {
 #[test]
 fn the_file_shrinks_and_keeps_its_rows() {
     let dir = tempfile::tempdir().unwrap();
-    let storage = open_manual(&dir.path().join("db"));
+    let storage =
+        Storage::open(Options { segment_bytes: 8 << 20, ..manual(&dir.path().join("db")) }).unwrap();
     for consistent_index in 1..=4000 {
         write(&storage, consistent_index);
         if consistent_index % 100 == 0 {
@@ -36,13 +37,13 @@ fn the_file_shrinks_and_keeps_its_rows() {
     let before = content(&storage);
     let snapshot = storage.snapshot().unwrap();
     let done = storage.defragment().unwrap();
-    assert!(done.after.total * 2 < done.before.total, "{done:?}");
-    assert!(done.after.total < 1 << 20, "{done:?}");
+    assert!(done.after.on_disk * 2 < done.before.on_disk, "{done:?}");
+    assert!(done.after.on_disk < 1 << 20, "{done:?}");
     assert_eq!(storage.size(), done.after);
     assert!(content(&storage) == before);
     // An older snapshot does not change.
     let mut stream = Vec::new();
-    assert_eq!(snapshot.write_to(&mut stream).unwrap(), snapshot.encoded_len().unwrap());
+    assert_eq!(snapshot.write_to(&mut stream).unwrap(), stream.len() as u64);
     assert_eq!(snapshot.get(Bucket::LEASE, &[0; 8]).unwrap().as_deref(), Some(b"4000".as_slice()));
     write(&storage, 4002);
     let expected = content(&storage);
@@ -59,6 +60,7 @@ fn changes_during_a_defragmentation_are_kept() {
     let dir = tempfile::tempdir().unwrap();
     let mut options = manual(&dir.path().join("db"));
     options.batch_limit = 50;
+    options.segment_bytes = 200 << 10;
     let storage = Storage::open(options).unwrap();
     let consistent_index = AtomicU64::new(0);
     let next = || write(&storage, consistent_index.fetch_add(1, Ordering::SeqCst) + 1);
@@ -94,13 +96,8 @@ fn changes_during_a_defragmentation_are_kept() {
         let stored = expected.get(&(Bucket::LEASE, lease.to_be_bytes().to_vec()));
         assert_eq!(stored, Some(&newest.to_string().into_bytes()));
     }
-    let size = storage.snapshot().unwrap().encoded_len().unwrap();
-    let mut stream = Vec::new();
-    assert_eq!(
-        storage.snapshot().unwrap().write_to(&mut stream).unwrap(),
-        size,
-        "the sizes are still correct"
-    );
+    storage.commit().unwrap();
+    check_files(&storage);
     storage.close().unwrap();
     drop(storage);
     let storage = open_manual(&dir.path().join("db"));
@@ -109,9 +106,9 @@ fn changes_during_a_defragmentation_are_kept() {
 }
 
 /// Executes an action once, at the `at`-th write to any file.
-struct ActionAtWrite {
-    at: AtomicU64,
-    action: Box<dyn Fn() -> io::Result<()> + Send + Sync>,
+pub(super) struct ActionAtWrite {
+    pub(super) at: AtomicU64,
+    pub(super) action: Box<dyn Fn() -> io::Result<()> + Send + Sync>,
 }
 
 impl Faults for ActionAtWrite {
@@ -140,12 +137,13 @@ fn a_full_disk_stops_only_the_defragmentation() {
     let faults = Arc::new(ActionAtWrite { at: AtomicU64::new(0), action: full });
     let mut options = manual(&path);
     options.faults = Some(Arc::clone(&faults) as Arc<dyn Faults>);
+    options.segment_bytes = 100 << 10;
     let storage = Storage::open(options).unwrap();
     (1..=300).for_each(|consistent_index| write(&storage, consistent_index));
     storage.commit().unwrap();
     let expected = content(&storage);
     let mut failures = 0;
-    for at in [1, 5, 20, 60] {
+    for at in 1..50 {
         faults.at.store(at, Ordering::SeqCst);
         match storage.defragment() {
             Err(DefragmentError::Store { .. } | DefragmentError::Open(_)) => failures += 1,
@@ -153,11 +151,10 @@ fn a_full_disk_stops_only_the_defragmentation() {
         }
         faults.at.store(0, Ordering::SeqCst);
         assert_eq!(storage.failed(), None);
-        let files: Vec<_> = std::fs::read_dir(dir.path()).unwrap().collect();
-        assert_eq!(files.len(), 1, "{files:?}");
+        check_files(&storage);
         assert!(content(&storage) == expected);
     }
-    assert!(failures >= 2, "{failures}");
+    assert!((15..49).contains(&failures), "{failures}");
     write(&storage, 301);
     storage.commit().unwrap();
     storage.defragment().unwrap();
@@ -171,7 +168,7 @@ fn a_received_database_stops_the_defragmentation() {
     let mut stream = Vec::new();
     other.snapshot().unwrap().write_to(&mut stream).unwrap();
     let received = dir.path().join("received");
-    receive(&received, &mut stream.as_slice()).unwrap();
+    receive(&received, Compression::Zstd, &mut stream.as_slice()).unwrap();
 
     let target: Arc<std::sync::OnceLock<Storage>> = Arc::default();
     let action = {
@@ -196,6 +193,7 @@ fn a_received_database_stops_the_defragmentation() {
     assert!(matches!(outcome, Err(DefragmentError::Replaced)), "{outcome:?}");
     assert_eq!(storage.durable_index(), 9999);
     assert!(content(&storage) == content(&other));
+    assert_eq!(super::segment_files(&dir.path().join("db")).len(), 2, "one for each database");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use super::{manual, open_manual};
+use super::{check_files, manual, noise, open_manual, pair};
 use crate::backend::SYNC_STEP;
 use crate::{Batch, Bucket, Faults, ReplaceError, Storage, WriteError};
 
@@ -73,10 +73,10 @@ fn write(storage: &Storage, consistent_index: u64, rows: u32) -> Result<(), Writ
         batch.put(
             Bucket::KEY,
             [consistent_index.to_be_bytes().as_slice(), &row.to_be_bytes()].concat(),
-            vec![7; 4000],
+            if row % 50 == 0 { pair(&noise(row.into(), 4000)) } else { vec![7; 4000] },
         );
     }
-    batch.put(Bucket::META, "mark", consistent_index.to_string());
+    batch.put(Bucket::META, "index", consistent_index.to_string());
     storage.write(batch)
 }
 
@@ -84,7 +84,7 @@ fn write(storage: &Storage, consistent_index: u64, rows: u32) -> Result<(), Writ
 fn a_failed_commit_stops_the_storage_and_keeps_earlier_commits() {
     for (kind, text) in [(Kind::Write, "No space left"), (Kind::Grow, "No space left"), (Kind::Sync, "error")]
     {
-        for operations in [0, 1, 3] {
+        for operations in [0, 1, 3].into_iter().chain((kind != Kind::Grow).then_some(25)) {
             let dir = tempfile::tempdir().unwrap();
             let path = dir.path().join("db");
             let faults = Broken::new(kind);
@@ -114,7 +114,7 @@ fn a_failed_commit_stops_the_storage_and_keeps_earlier_commits() {
             assert!(storage.snapshot().is_err());
             let replaced = storage.replace_with(&path);
             assert!(matches!(replaced, Err(ReplaceError::Refused(_))), "{replaced:?}");
-            let seen = storage.get(Bucket::META, b"mark").unwrap().unwrap();
+            let seen = storage.get(Bucket::META, b"index").unwrap().unwrap();
             assert_eq!(seen, consistent_index.to_string(), "visible changes must stay visible");
             assert!(storage.close().is_err());
             drop(storage);
@@ -127,7 +127,8 @@ fn a_failed_commit_stops_the_storage_and_keeps_earlier_commits() {
                 found == durable || (kind == Kind::Sync && found == consistent_index),
                 "{kind:?} {found} {durable}"
             );
-            assert_eq!(storage.get(Bucket::META, b"mark").unwrap().unwrap(), found.to_string());
+            assert_eq!(storage.get(Bucket::META, b"index").unwrap().unwrap(), found.to_string());
+            check_files(&storage);
         }
     }
 }
@@ -155,11 +156,13 @@ fn a_large_commit_is_synced_in_steps() {
     let faults = Arc::new(Unsynced::default());
     let mut options = manual(&dir.path().join("db"));
     options.cache_bytes = 64 << 20;
+    options.segment_bytes = 64 << 20;
     options.faults = Some(Arc::clone(&faults) as Arc<dyn Faults>);
     let storage = Storage::open(options).unwrap();
     let mut batch = Batch::new(1);
     for row in 0..20_u32 {
-        batch.put(Bucket::KEY, row.to_be_bytes().to_vec(), vec![7; 1_000_000]);
+        batch.put(Bucket::V2, row.to_be_bytes().to_vec(), vec![7; 1_000_000]);
+        batch.put(Bucket::KEY, row.to_be_bytes().to_vec(), pair(&noise(row.into(), 400_000)));
     }
     storage.write(batch).unwrap();
     storage.commit().unwrap();

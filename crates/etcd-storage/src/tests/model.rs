@@ -1,4 +1,4 @@
-//! Compares the storage with a map, for random batches, commits, restarts and replacements, and with
+//! Compares the storage with a map, for random batches, commits, collections, restarts and replacements, and with
 //! concurrent readers.
 
 use std::ops::{Bound, ControlFlow};
@@ -8,28 +8,42 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 
-use super::{Content, content, manual, open_manual};
-use crate::database::size_in_etcd;
-use crate::{Batch, Bucket, Options, Storage, receive};
+use super::{Content, check_files, content, content_of, manual, noise, open_manual, pair, text};
+use crate::{Batch, Bucket, Compression, Options, Storage, receive};
 
 #[derive(Debug, Clone)]
 enum Step {
     Write(Vec<(u8, u8, Option<u8>)>),
     Commit,
-    Reopen,
+    Reopen(Compression),
+    Defragment,
+    Reclaim,
+    Pin,
     Crash,
     Replace,
 }
 
 fn step() -> impl Strategy<Value = Step> {
-    let change = (0u8..3, 0u8..40, prop::option::of(any::<u8>()));
+    let change = (prop_oneof![Just(0), 0u8..3], 0u8..40, prop::option::of(any::<u8>()));
     prop_oneof![
         6 => prop::collection::vec(change, 0..12).prop_map(Step::Write),
         2 => Just(Step::Commit),
-        1 => Just(Step::Reopen),
+        1 => prop::sample::select(&[Compression::Zstd, Compression::None][..]).prop_map(Step::Reopen),
+        1 => Just(Step::Defragment),
+        1 => Just(Step::Reclaim),
+        1 => Just(Step::Pin),
         1 => Just(Step::Crash),
         1 => Just(Step::Replace),
     ]
+}
+
+/// Returns a small value, or a large one that compresses or not.
+fn value(seed: u8) -> Vec<u8> {
+    match seed % 4 {
+        0 => vec![seed; seed.into()],
+        1 => pair(&noise(seed.into(), 400 + usize::from(seed))),
+        _ => pair(&text(seed.into(), 40 * usize::from(seed))),
+    }
 }
 
 fn check_reads(storage: &Storage, model: &Content) {
@@ -67,17 +81,18 @@ fn run(steps: Vec<Step>) {
     let mut storage = open_manual(&path);
     let (mut model, mut durable) = (Content::new(), Content::new());
     let (mut consistent_index, mut durable_index) = (0, 0);
+    let mut pinned = Vec::new();
     for (number, step) in steps.into_iter().enumerate() {
         match step {
             Step::Write(changes) => {
                 consistent_index += 1;
                 let mut batch = Batch::new(consistent_index);
-                for (bucket, key, value) in changes {
+                for (bucket, key, seed) in changes {
                     let bucket = Bucket::ALL[usize::from(bucket)];
-                    match value {
-                        Some(value) => {
-                            batch.put(bucket, vec![key], vec![value; usize::from(value)]);
-                            model.insert((bucket, vec![key]), vec![value; usize::from(value)]);
+                    match seed {
+                        Some(seed) => {
+                            batch.put(bucket, vec![key], value(seed));
+                            model.insert((bucket, vec![key]), value(seed));
                         }
                         None => {
                             batch.delete(bucket, vec![key]);
@@ -91,12 +106,22 @@ fn run(steps: Vec<Step>) {
                 assert_eq!(storage.commit().unwrap(), consistent_index);
                 (durable, durable_index) = (model.clone(), consistent_index);
             }
-            Step::Reopen => {
+            Step::Defragment | Step::Reclaim | Step::Pin => {
+                match step {
+                    Step::Defragment => _ = storage.defragment().unwrap(),
+                    Step::Reclaim => _ = storage.reclaim().unwrap(),
+                    _ => pinned.push((storage.snapshot().unwrap(), model.clone())),
+                }
+                (durable, durable_index) = (model.clone(), consistent_index);
+            }
+            Step::Reopen(compression) => {
+                pinned.clear();
                 storage.close().unwrap();
-                storage = open_manual(&path);
+                storage = Storage::open(Options { compression, ..manual(&path) }).unwrap();
                 (durable, durable_index) = (model.clone(), consistent_index);
             }
             Step::Crash => {
+                pinned.clear();
                 drop(storage);
                 storage = open_manual(&path);
                 (model, consistent_index) = (durable.clone(), durable_index);
@@ -110,24 +135,23 @@ fn run(steps: Vec<Step>) {
                 lost.put(Bucket::META, "lost", "with the old database");
                 storage.write(lost).unwrap();
                 let new: PathBuf = dir.path().join(format!("received-{number}"));
-                assert_eq!(receive(&new, &mut stream.as_slice()).unwrap().consistent_index, consistent_index);
+                assert_eq!(
+                    receive(&new, Compression::Zstd, &mut stream.as_slice()).unwrap().consistent_index,
+                    consistent_index
+                );
                 storage.replace_with(&new).unwrap();
                 assert!(!new.exists());
             }
         }
         assert_eq!(storage.durable_index(), durable_index);
         check_reads(&storage, &model);
+        check_files(&storage);
+        for (snapshot, then) in &pinned {
+            assert!(content_of(snapshot) == *then, "a snapshot has changed");
+        }
     }
-    let bytes: usize = {
-        storage.commit().unwrap();
-        model.iter().map(|((_, key), value)| key.len() + value.len()).sum()
-    };
-    let view = storage.shared().state.read().view.clone().unwrap();
-    assert_eq!(view.meta().bytes, bytes as u64, "the byte count is wrong");
-    let in_etcd: u64 = model.iter().map(|((_, key), value)| size_in_etcd(key, value)).sum();
-    assert_eq!(view.meta().etcd_bytes, in_etcd);
-    assert!(view.meta().etcd_peak >= in_etcd);
-    assert_eq!(view.rows().unwrap(), model.len() as u64);
+    let bytes: usize = model.iter().map(|((_, key), value)| key.len() + value.len()).sum();
+    assert_eq!(storage.snapshot().unwrap().bytes(), bytes as u64);
 }
 
 proptest! {
@@ -176,7 +200,7 @@ fn readers_see_whole_batches_while_commits_and_replacements_run() {
                 let mut stream = Vec::new();
                 storage.snapshot().unwrap().write_to(&mut stream).unwrap();
                 let new = dir.path().join("new");
-                receive(&new, &mut stream.as_slice()).unwrap();
+                receive(&new, Compression::Zstd, &mut stream.as_slice()).unwrap();
                 storage.replace_with(&new).unwrap();
             }
         }
@@ -186,7 +210,7 @@ fn readers_see_whole_batches_while_commits_and_replacements_run() {
 }
 
 #[test]
-fn commits_start_after_the_interval_and_at_the_limit() {
+fn commits_start_after_the_interval_at_the_limit_and_on_request() {
     let dir = tempfile::tempdir().unwrap();
     let wait_for = |storage: &Storage, consistent_index| {
         let deadline = std::time::Instant::now() + Duration::from_secs(20);
@@ -209,10 +233,13 @@ fn commits_start_after_the_interval_and_at_the_limit() {
     batch.put(Bucket::META, "b", "2");
     storage.write(batch).unwrap();
     wait_for(&storage, 9);
+    storage.write(Batch::new(10)).unwrap();
+    storage.commit_soon();
+    wait_for(&storage, 10);
 }
 
 #[test]
-fn a_lower_mark_changes_rows_but_not_the_mark() {
+fn a_lower_index_only_changes_rows() {
     let dir = tempfile::tempdir().unwrap();
     let storage = open_manual(&dir.path().join("db"));
     storage.write(Batch::new(5)).unwrap();
@@ -254,18 +281,14 @@ fn the_size_follows_the_content() {
     assert!(storage.counted_size() >= 1_000_000, "{}", storage.counted_size());
     storage.commit().unwrap();
     let full = storage.size();
-    assert!(storage.counted_size() >= full.counted() && full.counted() >= full.total - 300_000, "{full:?}");
-    assert!(full.in_use >= empty.in_use + 1_000_000, "{full:?}");
-    assert!(full.total >= full.in_use, "{full:?}");
-    for size in [empty, full] {
-        assert_eq!(size.counted_in_use(), size.counted(), "nothing was deleted: {size:?}");
-    }
+    assert!((1_200_000..1_600_000).contains(&storage.counted_size()), "{}", storage.counted_size());
+    assert!(full.on_disk >= empty.on_disk + 1_000_000 && full.reclaimable == 0, "{full:?}");
     let mut batch = Batch::new(2);
     for key in 0..1000u32 {
         batch.delete(Bucket::KEY, key.to_be_bytes().to_vec());
     }
     storage.write(batch).unwrap();
     storage.commit().unwrap();
-    assert!(storage.size().in_use < 100_000, "{:?}", storage.size());
-    assert!((20_480..100_000).contains(&storage.size().counted_in_use()), "{:?}", storage.size());
+    assert_eq!(storage.counted_size(), 20_480);
+    assert!(storage.size().reclaimable > storage.size().on_disk / 2, "{:?}", storage.size());
 }

@@ -55,7 +55,7 @@ fn an_unknown_format_is_refused() {
     transaction.commit().unwrap();
     drop(database);
     let error = Storage::open(manual(&path)).err().unwrap();
-    assert!(matches!(error, OpenError::Format { found: 99, supported: 1, .. }), "{error:?}");
+    assert!(matches!(error, OpenError::Format { found: 99, supported: 2, .. }), "{error:?}");
 
     let foreign = dir.path().join("foreign");
     let database = redb::Database::create(&foreign).unwrap();

@@ -1,7 +1,7 @@
 //! Snapshot streams: round trips, and all kinds of damage.
 
-use super::{content, open_manual};
-use crate::{Batch, Bucket, BuildError, ReceiveError, Storage, receive};
+use super::{content, open_manual, pair, segment_files, text};
+use crate::{Batch, Bucket, BuildError, Compression, ReceiveError, Storage, receive};
 
 fn sample(storage: &Storage, rows: u32) {
     let mut batch = Batch::new(42);
@@ -13,12 +13,17 @@ fn sample(storage: &Storage, rows: u32) {
     storage.write(batch).unwrap();
 }
 
+fn add_large_values(storage: &Storage, rows: u64) {
+    let mut batch = Batch::new(42);
+    (0..rows).for_each(|row| batch.put(Bucket::KEY, (!row).to_be_bytes().to_vec(), pair(&text(row, 5000))));
+    storage.write(batch).unwrap();
+}
+
 fn stream(storage: &Storage) -> Vec<u8> {
     let snapshot = storage.snapshot().unwrap();
     let mut stream = Vec::new();
-    let announced = snapshot.encoded_len().unwrap();
     let sent = snapshot.write_to(&mut stream).unwrap();
-    assert_eq!((sent, announced), (stream.len() as u64, stream.len() as u64));
+    assert_eq!(sent, stream.len() as u64);
     stream
 }
 
@@ -28,9 +33,10 @@ fn a_received_database_equals_the_sent_one() {
     for rows in [0, 3, 120_000] {
         let storage = open_manual(&dir.path().join(format!("from-{rows}")));
         sample(&storage, rows);
+        add_large_values(&storage, rows.min(500).into());
         let stream = stream(&storage);
         let path = dir.path().join(format!("to-{rows}"));
-        assert_eq!(receive(&path, &mut stream.as_slice()).unwrap().consistent_index, 42);
+        assert_eq!(receive(&path, Compression::Zstd, &mut stream.as_slice()).unwrap().consistent_index, 42);
         let received = open_manual(&path);
         assert_eq!(received.durable_index(), 42);
         assert!(content(&received) == content(&storage));
@@ -59,10 +65,20 @@ fn a_truncated_stream_is_refused_at_every_byte() {
     let stream = stream(&storage);
     for len in 0..stream.len() {
         let path = dir.path().join("received");
-        let error = receive(&path, &mut &stream[..len]).unwrap_err();
+        let error = receive(&path, Compression::Zstd, &mut &stream[..len]).unwrap_err();
         assert!(matches!(error, ReceiveError::Stream { .. }), "at {len}: {error:?}");
         assert!(!path.exists(), "at {len}: a file was left");
     }
+}
+
+#[test]
+fn a_failed_transfer_leaves_no_segments() {
+    let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let storage = open_manual(&from.path().join("db"));
+    add_large_values(&storage, 500);
+    let (stream, path) = (stream(&storage), to.path().join("db"));
+    assert!(receive(&path, Compression::Zstd, &mut &stream[..stream.len() - 1]).is_err());
+    assert!(!path.exists() && segment_files(&path).is_empty());
 }
 
 #[test]
@@ -76,7 +92,7 @@ fn every_flipped_bit_is_detected() {
             let mut damaged = stream.clone();
             damaged[at] ^= 1 << bit;
             let path = dir.path().join("received");
-            let received = receive(&path, &mut damaged.as_slice());
+            let received = receive(&path, Compression::Zstd, &mut damaged.as_slice());
             assert!(received.is_err(), "bit {bit} of byte {at}");
             assert!(!path.exists());
         }
@@ -106,7 +122,7 @@ fn hostile_streams_are_refused_in_bounded_memory() {
     let twice = [row(1, 1, 1), b"kv".to_vec(), row(1, 1, 1)[28..].to_vec(), b"kv".to_vec()].concat();
     let check = |stream: Vec<u8>, want: &str| {
         let dir = tempfile::tempdir().unwrap();
-        let error = receive(&dir.path().join("db"), &mut stream.as_slice()).unwrap_err();
+        let error = receive(&dir.path().join("db"), Compression::Zstd, &mut stream.as_slice()).unwrap_err();
         assert_eq!(error.to_string(), want);
     };
     check(vec![b'x'; 100], "the stream is not a snapshot");
@@ -125,7 +141,7 @@ fn an_existing_file_is_not_touched() {
     let path = dir.path().join("db");
     std::fs::write(&path, "precious").unwrap();
     let storage = open_manual(&dir.path().join("from"));
-    let error = receive(&path, &mut stream(&storage).as_slice()).unwrap_err();
+    let error = receive(&path, Compression::Zstd, &mut stream(&storage).as_slice()).unwrap_err();
     assert!(matches!(error, ReceiveError::Build(BuildError::File { .. })), "{error:?}");
     assert_eq!(std::fs::read(&path).unwrap(), b"precious");
 }

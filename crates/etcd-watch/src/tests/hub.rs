@@ -263,7 +263,7 @@ fn watchers_catch_up_after_the_database_is_replaced() {
     let mut bytes = Vec::new();
     ahead.storage.snapshot().unwrap().write_to(&mut bytes).unwrap();
     let received = fixture.dir.path().join("received");
-    etcd_storage::receive(&received, &mut bytes.as_slice()).unwrap();
+    etcd_storage::receive(&received, etcd_storage::Compression::Zstd, &mut bytes.as_slice()).unwrap();
     fixture.storage.replace_with(&received).unwrap();
     fixture.store.reload().unwrap();
     stream.request_progress_all();

@@ -27,7 +27,7 @@ const EXPECTED: &str = "expected.txt";
 
 const DATABASE: &str = "member/snap/db";
 
-fn versions() -> PathBuf {
+pub(crate) fn versions() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("old-data")
 }
 
@@ -97,6 +97,25 @@ fn end(server: Server, signal: Signal) {
     let _ended = server.wait();
 }
 
+/// Returns a stopped member with the data directory of a version.
+pub(crate) fn unpack(version: &Path) -> SingleMember {
+    let member = SingleMember::new();
+    fs::create_dir(&member.spec.data_dir).unwrap();
+    tar(&member.spec.data_dir, &["--extract"], &version.join(DIRECTORY), &[]);
+    member
+}
+
+/// Starts the member, and compares its data with that of the version.
+pub(crate) fn check(member: &SingleMember, version: &Path) {
+    let _server = member.start();
+    let expected = fs::read_to_string(version.join(EXPECTED)).unwrap();
+    assert_eq!(describe(member), expected, "{}", version.display());
+    // The v2 API is closed while authentication is enabled.
+    assert_eq!(as_user(member, "root:root-password").ok(&["auth", "disable"]), "Authentication Disabled\n");
+    let v2 = send("GET", &format!("{}/v2/keys/old/key", member.spec.client_url()), None);
+    assert_eq!(v2.json()["node"]["value"], "v2");
+}
+
 #[test]
 fn the_directories_and_peer_snapshots_of_all_versions_open() {
     if is_go_3_4() {
@@ -109,25 +128,20 @@ fn the_directories_and_peer_snapshots_of_all_versions_open() {
     let versions: Vec<_> = fs::read_dir(versions()).unwrap().map(|entry| entry.unwrap().path()).collect();
     assert!(!versions.is_empty());
     for (version, is_received) in versions.iter().flat_map(|version| [(version, false), (version, true)]) {
-        let member = SingleMember::new();
-        fs::create_dir(&member.spec.data_dir).unwrap();
-        tar(&member.spec.data_dir, &["--extract"], &version.join(DIRECTORY), &[]);
+        let member = unpack(version);
         if is_received {
             let database = member.spec.data_dir.join(DATABASE);
             fs::remove_file(&database).unwrap();
             let mut sent = GzDecoder::new(File::open(version.join(SNAPSHOT)).unwrap());
             // Only a database of Go's etcd needs the metadata.
-            etcd_snapshot::receive(&database, &SnapshotMetadata::default(), &mut sent).unwrap();
+            etcd_snapshot::receive(
+                &database,
+                &SnapshotMetadata::default(),
+                etcd_storage::Compression::Zstd,
+                &mut sent,
+            )
+            .unwrap();
         }
-        let _server = member.start();
-        let expected = fs::read_to_string(version.join(EXPECTED)).unwrap();
-        assert_eq!(describe(&member), expected, "{}, received: {is_received}", version.display());
-        // The v2 API is closed while authentication is enabled.
-        assert_eq!(
-            as_user(&member, "root:root-password").ok(&["auth", "disable"]),
-            "Authentication Disabled\n"
-        );
-        let v2 = send("GET", &format!("{}/v2/keys/old/key", member.spec.client_url()), None);
-        assert_eq!(v2.json()["node"]["value"], "v2");
+        check(&member, version);
     }
 }

@@ -152,7 +152,7 @@ fn leases_and_their_keys_survive_restarts_and_snapshots() {
     let mut second = Fixture::new();
     second.request(1, grant(99, 60)).unwrap();
     let received = second.dir.path().join("received");
-    etcd_storage::receive(&received, &mut bytes.as_slice()).unwrap();
+    etcd_storage::receive(&received, etcd_storage::Compression::Zstd, &mut bytes.as_slice()).unwrap();
     second.machine.storage.replace_with(&received).unwrap();
     second.machine.reload(first.machine.applied(), &mut second.seen).unwrap();
     assert_eq!((second.held(5).as_deref(), second.held(99)), (Some("a"), None));

@@ -7,7 +7,7 @@ use std::path::Path;
 use etcd_it::{Browser, Ctl, Server, is_go_3_4};
 use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::prost::Message as _;
-use etcd_storage::{Bucket, Builder, Options, Storage, Syncs};
+use etcd_storage::{Bucket, Builder, Compression, Options, Storage};
 use etcd_testkit::Signal;
 
 use super::{row, serve};
@@ -24,7 +24,7 @@ fn add_keys(data_dir: &Path, keys: impl Iterator<Item = String>) {
     let path = data_dir.join("member/snap/db");
     let old = Storage::open(Options::new(&path)).unwrap();
     let larger = path.with_extension("larger");
-    let mut builder = Builder::create(&larger, Syncs::AtEnd).unwrap();
+    let mut builder = Builder::create(&larger, Compression::Zstd).unwrap();
     for (number, key) in keys.enumerate() {
         // The first revision of a cluster is 1, without a key.
         let (revision, change) = (number / IN_TRANSACTION + 2, number % IN_TRANSACTION);
@@ -37,11 +37,11 @@ fn add_keys(data_dir: &Path, keys: impl Iterator<Item = String>) {
             ..KeyValue::default()
         };
         let name = [&revision.to_be_bytes()[..], b"_", &change.to_be_bytes()].concat();
-        builder.push(Bucket::KEY, name, pair.encode_to_vec()).unwrap();
+        builder.push(Bucket::KEY, &name, &pair.encode_to_vec()).unwrap();
     }
     for bucket in Bucket::ALL {
         let copied = old.range(bucket, Bound::Unbounded, Bound::Unbounded, |name, row| {
-            builder.push(bucket, name.to_vec(), row.to_vec()).unwrap();
+            builder.push(bucket, name, row).unwrap();
             ControlFlow::Continue(())
         });
         copied.unwrap();

@@ -224,7 +224,14 @@ fn range(key: Key) -> RangeRequest {
 }
 
 fn put(key: Key, value: u32) -> PutRequest {
-    PutRequest { key: name(key), value: value.to_string().into(), prev_kv: true, ..PutRequest::default() }
+    // Every third value is so large that it is stored in a segment.
+    let width = if value.is_multiple_of(3) { 600 } else { 0 };
+    PutRequest {
+        key: name(key),
+        value: format!("{value:0width$}").into(),
+        prev_kv: true,
+        ..PutRequest::default()
+    }
 }
 
 pub(super) fn name(key: Key) -> bytes::Bytes {

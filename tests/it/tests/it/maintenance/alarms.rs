@@ -23,8 +23,6 @@ fn is_no_space<T: std::fmt::Debug>(outcome: Result<T, Error>) -> bool {
 }
 
 /// Overwrites one key with a large value until there is no space. Returns the number of writes.
-///
-/// The value fills its pages in the file. Otherwise a defragmentation would free space, and the alarm would be cleared.
 async fn fill(client: &mut Client) -> usize {
     let value = vec![7; (1 << 20) - 4096];
     for round in 0..100 {

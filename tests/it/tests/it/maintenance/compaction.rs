@@ -1,8 +1,8 @@
 //! Automatic compaction, and defragmentation at the start.
 
-use etcd_client::{Client, CompactionOptions, DeleteOptions};
 use etcd_it::{cluster, is_go_3_4, runtime, start};
 
+use super::disk::{DISK_SIZE, fill_and_compact};
 use crate::load::put_many;
 
 #[test]
@@ -30,21 +30,12 @@ fn a_start_defragments_a_database_with_much_free_space() {
     if is_go_3_4() {
         return;
     }
-    let mut cluster = start(cluster(1).argument("--bootstrap-defrag-threshold-megabytes=4"));
-    let runtime = runtime();
-    put_many(&runtime, &cluster.client_urls(), "k", 4000, 4096);
-    // Keys need no disk space if they are deleted before they are written to the disk. So wait for the write.
-    let before = cluster.wait_for_metric(0, "etcd_mvcc_db_total_size_in_bytes", |size| size > 16e6);
-    runtime.block_on(async {
-        let mut client = Client::connect([&cluster.client_urls()[0]], None).await.unwrap();
-        let deleted = client.delete("k", Some(DeleteOptions::new().with_prefix())).await.unwrap();
-        let revision = deleted.header().unwrap().revision();
-        client.compact(revision, Some(CompactionOptions::new().with_physical())).await.unwrap();
-    });
+    let flags = ["--bootstrap-defrag-threshold-megabytes=4", "--backend-compression=false"];
+    let mut cluster = start(flags.into_iter().fold(cluster(1), |builder, flag| builder.argument(flag)));
+    fill_and_compact(&mut cluster);
     cluster.stop(0).unwrap();
     cluster.start(0).unwrap();
     cluster.wait_for_health(0).unwrap();
-    let after = cluster.metric(0, "etcd_mvcc_db_total_size_in_bytes");
-    assert!(after < before / 2.0, "{before} bytes before, {after} after");
-    assert_eq!(cluster.metric(0, "etcd_disk_backend_defrag_duration_seconds_count"), 1.0);
+    // The background task would need two checks, so it cannot have done this yet.
+    assert!(cluster.metric(0, DISK_SIZE) < 4e6, "{}", cluster.metric(0, DISK_SIZE));
 }

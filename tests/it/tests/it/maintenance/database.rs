@@ -47,20 +47,18 @@ impl Writer {
 
 #[test]
 fn defragmentation_does_not_block_clients_or_lose_data() {
-    let mut cluster = start(cluster(3));
+    let (members, metric) = if is_go_3_4() {
+        (cluster(3), "etcd_mvcc_db_total_size_in_bytes")
+    } else {
+        (cluster(3).argument("--backend-compression=false"), super::disk::DISK_SIZE)
+    };
+    let mut cluster = start(members);
     let urls = cluster.client_urls();
     let Some(ctl) = Ctl::new(&urls) else { return };
     let runtime = runtime();
     put_many(&runtime, &urls, "old", 3000, 4096);
     // Keys need no disk space if they are deleted before they are written to the disk. So wait for the write.
-    for member in 0..3 {
-        cluster.wait_for_metric(member, "etcd_mvcc_db_total_size_in_bytes", |size| size > 12e6);
-    }
-    let size = |member: usize| {
-        let status =
-            Ctl::new(&urls[member..=member]).expect("etcdctl is installed").json(&["endpoint", "status"]);
-        status[0]["Status"]["dbSize"].as_u64().expect("a size")
-    };
+    let before = [0, 1, 2].map(|member| cluster.wait_for_metric(member, metric, |size| size > 12e6));
     runtime.block_on(async {
         let mut client = Client::connect([&urls[0]], None).await.unwrap();
         let deleted = client.delete("old", Some(DeleteOptions::new().with_prefix())).await.unwrap();
@@ -76,13 +74,16 @@ fn defragmentation_does_not_block_clients_or_lose_data() {
         );
     }
     let writer = Writer::start(&runtime, urls[1].clone());
-    let before: Vec<u64> = (0..3).map(size).collect();
+    for member in 1..3 {
+        cluster
+            .wait_for_metric(member, "etcd_debugging_mvcc_db_compaction_keys_total", |keys| keys >= 3000.0);
+    }
     let said = ctl.ok(&["defrag"]);
     assert_eq!(said.lines().count(), 3, "{said}");
     assert!(said.lines().all(|line| line.starts_with("Finished defragmenting etcd member[")), "{said}");
     for (member, before) in before.into_iter().enumerate() {
-        let after = size(member);
-        assert!(after * 2 < before, "member {member}: {before} bytes before, {after} after");
+        let after = cluster.metric(member, metric);
+        assert!(after * 2.0 < before, "member {member}: {before} bytes before, {after} after");
     }
     let count = writer.finish(&runtime);
     cluster.equal_hashes(&runtime);

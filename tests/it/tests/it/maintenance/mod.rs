@@ -4,6 +4,7 @@ mod alarms;
 mod compaction;
 mod corruption;
 mod database;
+mod disk;
 mod leadership;
 mod ranges;
 mod responses;

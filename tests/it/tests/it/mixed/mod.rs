@@ -111,8 +111,7 @@ fn members_can_be_converted_in_both_directions_under_load() {
     assert_nothing_lost(&runtime, &cluster.urls(), &acknowledged);
 }
 
-/// The file of this server needs more space for values of this size. If this counted, the alarm of one member would stop
-/// all writes.
+/// If this server counted more bytes for the same values, the alarm of one member would stop all writes.
 #[test]
 fn a_converted_member_reaches_the_quota_with_the_others() {
     let Some(go) = peer_etcd() else { return };

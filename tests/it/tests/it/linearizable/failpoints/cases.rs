@@ -63,6 +63,9 @@ pub(super) const DATABASE: &[Case] = &[
     case("defragBeforeCopy", Role::Any, Cause::Request(Request::Defragment)),
     case("defragdbFail", Role::Any, Cause::Request(Request::Defragment)),
     case("defragBeforeRename", Role::Any, Cause::Request(Request::Defragment)),
+    case("defragAfterRename", Role::Any, Cause::Request(Request::Defragment)),
+    case("segmentBeforeSync", Role::Any, Cause::Load),
+    case("segmentAfterSync", Role::Any, Cause::Load),
 ];
 
 pub(super) const HISTORY: &[Case] = &[

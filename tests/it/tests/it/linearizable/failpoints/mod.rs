@@ -4,6 +4,7 @@ mod cases;
 mod crash;
 mod requests;
 mod slow_reader;
+mod upgrade;
 
 use std::collections::BTreeSet;
 
@@ -19,12 +20,17 @@ use crash::crash;
 /// Pairs of failpoints in one run.
 const PAIRS: usize = 5;
 
-/// Returns the options for members that often write snapshots, and compact in small steps.
+/// Returns the options for members that often commit and write snapshots, and compact in small steps.
 fn members() -> Option<ClusterBuilder> {
     if !has_failpoints() {
         return None;
     }
-    let flags = ["--snapshot-count=20", "--snapshot-catchup-entries=5", "--compaction-batch-limit=10"];
+    let flags = [
+        "--snapshot-count=20",
+        "--snapshot-catchup-entries=5",
+        "--compaction-batch-limit=10",
+        "--backend-batch-interval=100ms",
+    ];
     Some(flags.into_iter().fold(cluster(3), |builder, flag| builder.argument(flag)))
 }
 
@@ -96,6 +102,6 @@ fn every_failpoint_has_a_test() {
     let cluster = start(cluster(1));
     let listed = cluster.member(0).failpoints().list().unwrap().into_keys().collect::<BTreeSet<_>>();
     let tested = [LOG, DATABASE, HISTORY, REQUESTS].concat().into_iter().map(|case| case.place);
-    let tested = tested.chain([SLOW_READER]).map(str::to_owned).collect::<BTreeSet<_>>();
+    let tested = tested.chain([SLOW_READER, upgrade::UPGRADE]).map(str::to_owned).collect::<BTreeSet<_>>();
     assert_eq!(listed, tested);
 }

@@ -1,0 +1,82 @@
+//! A row whose large value is only read on request.
+
+use bytes::Bytes;
+
+use crate::stored::Stored;
+use crate::view::View;
+use crate::{Bucket, ReadError, checksum};
+
+/// A row of a bucket. Only [`Row::value`] and [`Row::to_bytes`] read from a segment.
+pub struct Row<'a> {
+    pub(crate) view: &'a View,
+    pub(crate) bucket: Bucket,
+    pub(crate) key: &'a [u8],
+    pub(crate) stored: Stored<'a>,
+}
+
+impl<'a> Row<'a> {
+    /// Returns the key.
+    pub fn key(&self) -> &'a [u8] {
+        self.key
+    }
+
+    /// Returns the value, or a part of it: a pair in [`Bucket::KEY`] may lack its field `value`.
+    pub fn head(&self) -> &'a [u8] {
+        self.stored.head
+    }
+
+    /// Returns the length of the whole value in bytes, uncompressed.
+    pub fn value_len(&self) -> usize {
+        self.stored.len()
+    }
+
+    /// Continues a CRC-32C with the key and the whole value.
+    ///
+    /// The checksum of a large value was stored when it was written, so this does not notice later damage to it.
+    pub fn extend_checksum(&self, checksum: u32) -> u32 {
+        match self.stored.pointer {
+            None => checksum::extend(checksum, self.key, self.stored.head),
+            Some(pointer) => {
+                checksum::combine(checksum, pointer.whole, (self.key.len() + self.value_len()) as u32)
+            }
+        }
+    }
+
+    /// Returns a copy of the whole value.
+    ///
+    /// # Errors
+    /// Those of [`Self::value`].
+    pub fn to_bytes(&self) -> Result<Bytes, ReadError> {
+        if self.stored.pointer.is_none() {
+            return Ok(Bytes::copy_from_slice(self.stored.head));
+        }
+        let mut value = Vec::new();
+        self.value(&mut value)?;
+        Ok(value.into())
+    }
+
+    /// Returns the whole value. A large one is read into `buffer`, which can be used again for other rows.
+    ///
+    /// # Errors
+    /// If its segment cannot be read, or [`ReadError::Corrupt`] if it does not match its checksum.
+    pub fn value<'b>(&self, buffer: &'b mut Vec<u8>) -> Result<&'b [u8], ReadError>
+    where
+        'a: 'b,
+    {
+        let Some(pointer) = self.stored.pointer else { return Ok(self.stored.head) };
+        let missing = || self.view.corrupt(self.bucket, self.key);
+        let segment = self.view.segment(pointer.location.segment).ok_or_else(missing)?;
+        let (before, after) = self.stored.head.split_at(pointer.gap as usize);
+        buffer.resize(self.value_len(), 0);
+        let (start, rest) = buffer.split_at_mut(before.len());
+        let (part, end) = rest.split_at_mut(pointer.len as usize);
+        start.copy_from_slice(before);
+        end.copy_from_slice(after);
+        let read = segment.read(pointer.location, part);
+        read.map_err(|source| ReadError::row(segment.path(), self.bucket, self.key, source))?;
+        if checksum::extend(0, self.key, buffer) != pointer.whole {
+            return Err(ReadError::corrupt(segment.path(), self.bucket, self.key));
+        }
+        Ok(buffer)
+    }
+}

@@ -1,0 +1,25 @@
+//! A member ends while it converts a database of the first format.
+
+use etcd_it::{Server, is_go_3_4};
+
+use crate::old_data::{check, unpack, versions};
+
+pub(super) const UPGRADE: &str = "upgradeBeforeRename";
+
+#[test]
+fn an_interrupted_upgrade_is_repeated_and_leaves_no_files() {
+    if is_go_3_4() {
+        return;
+    }
+    let version = versions().join("0.1.0");
+    let member = unpack(&version);
+    for _ in 0..2 {
+        let setting = format!("{UPGRADE}=panic");
+        let server =
+            Server::start_with(&member.scratch, member.arguments(), &[("GOFAIL_FAILPOINTS", &setting)]);
+        assert_eq!(server.wait().code, Some(2));
+    }
+    check(&member, &version);
+    let count = |directory| std::fs::read_dir(member.spec.data_dir.join(directory)).unwrap().count();
+    assert_eq!((count("member/snap"), count("member/snap/values")), (2, 1));
+}
