@@ -145,7 +145,7 @@ impl Database {
     pub fn snapshot(&self) -> Option<&Snapshot> {
         match &self.file {
             Opened::Go(..) => None,
-            Opened::Rust(snapshot, _) => Some(snapshot),
+            Opened::Rust(snapshot) => Some(snapshot),
         }
     }
 

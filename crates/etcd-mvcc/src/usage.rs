@@ -69,7 +69,7 @@ impl UsageCounter {
     /// # Errors
     /// If the row is damaged.
     pub fn add_row(&mut self, row_key: &[u8], row: &[u8]) -> Result<(), RangeError> {
-        Head::of_row(row_key, row).map(|head| self.add(head))
+        Head::new(row_key, row, row.len()).map(|head| self.add(head))
     }
 
     /// Adds all rows of a database.
@@ -106,19 +106,16 @@ impl UsageCounter {
 }
 
 impl<'a> Head<'a> {
-    fn of_row(row_key: &[u8], row: &'a [u8]) -> Result<Self, RangeError> {
+    /// `pair` may lack its value; `len` is its length with it.
+    fn new(row_key: &[u8], pair: &'a [u8], len: usize) -> Result<Self, RangeError> {
         let change = Change::from_row_key(row_key).ok_or(RangeError::Damaged { main: 0, sub: 0 })?;
-        let damaged = RangeError::Damaged { main: change.main, sub: change.revision().sub };
-        Ok(Self { change, key: StoredPair::read(row).ok_or(damaged)?.key, bytes: row.len() as u64 })
+        Ok(Self { change, key: StoredPair::of(change, pair)?.key, bytes: len as u64 })
     }
 }
 
-/// Visits all revisions in ascending order.
+/// Visits all revisions in ascending order, without reading large values.
 fn read_heads(snapshot: &Snapshot, mut visit: impl FnMut(Head<'_>)) -> Result<(), RangeError> {
-    let mut outcome = Ok(());
-    snapshot.range(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row_key, row| {
-        outcome = Head::of_row(row_key, row).map(&mut visit);
-        if outcome.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-    })?;
-    outcome
+    snapshot.scan(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row| {
+        Head::new(row.key(), row.head(), row.value_len()).map(&mut visit).map(ControlFlow::Continue)
+    })
 }
