@@ -26,7 +26,7 @@ pub(crate) async fn publish(log: &ReplicatedLog, name: &str, client_urls: &[Stri
         let outcome = tokio::select! {
             outcome = log.propose(None, Request::ClusterMemberAttrSet(request.clone())) => outcome,
             // The snapshot may contain the entry, and then the proposal would wait for its timeout.
-            () = replica.0.raft.snapshot_installed() => continue,
+            () = log.raft.snapshot_installed() => continue,
         };
         match outcome {
             Ok(_) => {

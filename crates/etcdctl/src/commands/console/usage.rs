@@ -37,7 +37,7 @@ struct Prefix {
 pub(super) async fn read(client: &Client, prefix: Bytes, depth: u32) -> Result<Usage, HttpError> {
     let request = UsageRequest { prefix, depth, limit: MAX_PREFIXES };
     let response = client.call_without_limit(&calls::USAGE, request).await.map_err(|error| match error {
-        CallError::Refused(status) if status.code() == Code::Unimplemented => {
+        CallError::Status(status) if status.code() == Code::Unimplemented => {
             let reason = "this member cannot count its keys; run etcdutl usage with a backup of it";
             HttpError::new(StatusCode::NOT_IMPLEMENTED, reason)
         }
