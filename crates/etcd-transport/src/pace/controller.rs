@@ -25,6 +25,10 @@ const MAX_HALVINGS: usize = 2;
 /// The minimum rate in bytes per second. Writes can be slow for other reasons, and the transfer must still end.
 const MIN_RATE: f64 = 16e6;
 
+/// Writes that stay slow for this time at the minimum rate have another cause, such as more clients. They become the
+/// new measure.
+const REMEASURE: Duration = Duration::from_secs(2);
+
 /// The rate of one transfer, with multiplicative increase and decrease. It begins at the limit.
 #[derive(Debug)]
 pub(super) struct Controller {
@@ -35,14 +39,14 @@ pub(super) struct Controller {
     limit: f64,
     /// The highest throughput of an interval so far.
     peak: f64,
+    /// The time since the rate has reached its minimum, and the latencies in it.
+    at_minimum: (Duration, Vec<Duration>),
 }
 
 impl Controller {
     /// `idle` has the latencies of the last writes before the transfer. `limit` is the maximum rate in bytes per second.
-    pub(super) fn new(mut idle: Vec<Duration>, limit: f64) -> Self {
-        idle.sort_unstable();
-        let percentile = idle.get(idle.len() * 99 / 100).copied().unwrap_or(USUAL);
-        Self { threshold: (percentile * TOLERANCE).max(NEGLIGIBLE), rate: limit, limit, peak: 0.0 }
+    pub(super) fn new(idle: Vec<Duration>, limit: f64) -> Self {
+        Self { threshold: threshold(idle), rate: limit, limit, peak: 0.0, at_minimum: Default::default() }
     }
 
     /// Returns the allowed bytes per second. It may be infinite.
@@ -62,7 +66,29 @@ impl Controller {
             self.rate * by_writes.max(interval.div_duration_f64(TIME_TO_DOUBLE)).exp2()
         };
         self.rate = rate.max(MIN_RATE).min(self.limit);
+        self.remeasure(interval, latencies);
     }
+
+    fn remeasure(&mut self, interval: Duration, latencies: &[Duration]) {
+        let (mut time, mut seen) = std::mem::take(&mut self.at_minimum);
+        // Single timely writes raise the rate a little.
+        if self.rate < 2.0 * MIN_RATE {
+            time += interval;
+            seen.extend(latencies);
+            if time < REMEASURE {
+                self.at_minimum = (time, seen);
+            } else if !seen.is_empty() {
+                self.threshold = threshold(seen);
+            }
+        }
+    }
+}
+
+/// Returns the latency above which a write is delayed, from those of undisturbed writes.
+fn threshold(mut latencies: Vec<Duration>) -> Duration {
+    latencies.sort_unstable();
+    let percentile = latencies.get(latencies.len() * 99 / 100).copied().unwrap_or(USUAL);
+    (percentile * TOLERANCE).max(NEGLIGIBLE)
 }
 
 #[cfg(test)]

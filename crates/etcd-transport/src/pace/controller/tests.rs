@@ -33,7 +33,7 @@ fn the_rate_follows_the_writes() {
         ("halves what was reached", NONE, &[(800, 50, 1, 400.0), (400, 50, 1, 200.0)]),
         ("at most to a quarter", NONE, &[(800, 0, 50, 200.0)]),
         ("a stalled peer is no measure", NONE, &[(800, 50, 0, NONE), (0, 50, 1, 400.0)]),
-        ("never stops", NONE, &[(100, 0, 9, 25.0), (25, 0, 9, 16.0), (16, 0, 9, 16.0)]),
+        ("never stops", NONE, &[(100, 0, 9, 25.0), (25, 0, 9, 16.0)]),
         ("recovers up to the limit", 300.0, &[(300, 0, 2, 75.0), (75, 128, 0, 150.0), (150, 256, 0, 300.0)]),
         ("a limit below the minimum holds", 5.0, &[(5, 0, 1, 5.0), (5, 500, 0, 5.0)]),
     ];
@@ -53,6 +53,16 @@ fn the_rate_recovers_without_writes() {
     controller.update(SECOND, 200_000_000, &writes(0, 1));
     controller.update(TIME_TO_DOUBLE, 0, &[]);
     assert_eq!(controller.rate().round(), 200e6);
+}
+
+#[test]
+fn the_rate_recovers_if_slowing_down_does_not_help() {
+    let mut controller = Controller::new(writes(100, 0), NONE);
+    let rates = [(); 8].map(|()| {
+        controller.update(SECOND, 64_000_000, &writes(0, 128));
+        (controller.rate() / 1e6).round()
+    });
+    assert_eq!(rates, [16.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1024.0]);
 }
 
 #[test]
