@@ -110,7 +110,8 @@ impl Wal {
         if !file.try_lock()? {
             return Err(io::Error::new(io::ErrorKind::WouldBlock, "locked by another process"));
         }
-        file.allocate(self.options.segment_bytes)?;
+        // A failed attempt keeps the blocks that it got, which were the last ones of the disk.
+        file.allocate(self.options.segment_bytes).inspect_err(|_| drop(self.disk.remove_file(path)))?;
         Ok(file)
     }
 
