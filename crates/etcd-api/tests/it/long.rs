@@ -79,7 +79,7 @@ async fn a_deadline_inside_a_message_resets_the_stream() {
     fill(&server, 40, 1 << 20);
     server.memory.state().has_cursors = true;
     server.memory.state().is_late = true;
-    let (_client, response) = call(&server, "/etcdserverpb.KV/Range", &all(), "300m").await;
+    let (_client, response) = call(&server, "/etcdserverpb.KV/Range", &all(), "3S").await;
     is_busy_with(&server, 0).await;
     let error = response.into_body().collect().await.expect_err("the answer is not complete");
     // gRPC clients convert this to `DeadlineExceeded`.
