@@ -38,20 +38,29 @@ impl Store {
     /// Blocks while it reads all rows, but does not delay writes. Its memory does not grow with the number of keys.
     ///
     /// # Errors
-    /// If the storage could not be read, or a compaction could not wait until the end.
-    pub fn usage(&self, request: &UsageRequest) -> Result<UsageResponse, UsageError> {
+    /// If the storage could not be read, a compaction could not wait until the end, or `is_wanted` returns `false`.
+    pub fn usage(
+        &self,
+        request: &UsageRequest,
+        is_wanted: impl Fn() -> bool,
+    ) -> Result<UsageResponse, UsageError> {
         let inner = self.inner();
         let (view, _pin) = inner.pinned(0);
         let mut prefixes = Prefixes::new(request);
         read_heads(&inner.storage.snapshot()?, |Head { change, key, bytes }| {
+            view.check_complete(view.now()).map_err(|_| RangeError::Compacted)?;
+            if !is_wanted() {
+                return Err(RangeError::Abandoned);
+            }
             if change.main > view.revision || !prefixes.selects(key) {
-                return;
+                return Ok(());
             }
             if inner.index.modified_at(key, view.now()) == Some(change.revision()) {
                 prefixes.add_latest(key, bytes);
             } else {
                 prefixes.add_history(key, bytes);
             }
+            Ok(())
         })?;
         view.check_complete(view.now()).map_err(|_| RangeError::Compacted)?;
         Ok(prefixes.into_response(view.revision))
@@ -77,7 +86,10 @@ impl UsageCounter {
     /// # Errors
     /// If the database could not be read, or a row is damaged.
     pub fn add_snapshot(&mut self, snapshot: &Snapshot) -> Result<(), RangeError> {
-        read_heads(snapshot, |head| self.add(head))
+        read_heads(snapshot, |head| {
+            self.add(head);
+            Ok(())
+        })
     }
 
     /// Returns the same counts as [`Store::usage`]. The revision is that of the latest row.
@@ -114,8 +126,11 @@ impl<'a> Head<'a> {
 }
 
 /// Visits all revisions in ascending order, without reading large values.
-fn read_heads(snapshot: &Snapshot, mut visit: impl FnMut(Head<'_>)) -> Result<(), RangeError> {
+fn read_heads(
+    snapshot: &Snapshot,
+    mut visit: impl FnMut(Head<'_>) -> Result<(), RangeError>,
+) -> Result<(), RangeError> {
     snapshot.scan(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row| {
-        Head::new(row.key(), row.head(), row.value_len()).map(&mut visit).map(ControlFlow::Continue)
+        Head::new(row.key(), row.head(), row.value_len()).and_then(&mut visit).map(ControlFlow::Continue)
     })
 }

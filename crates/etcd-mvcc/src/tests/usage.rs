@@ -9,7 +9,7 @@ use crate::UsageCounter;
 /// Counts with the store and without it. The results must be equal.
 fn usage(fixture: &Fixture, prefix: &'static str, limit: u32) -> UsageResponse {
     let request = UsageRequest { prefix: prefix.into(), depth: 1, limit };
-    let response = fixture.store.usage(&request).unwrap();
+    let response = fixture.store.usage(&request, || true).unwrap();
     let mut counter = UsageCounter::new(&request);
     counter.add_snapshot(&fixture.storage.snapshot().unwrap()).unwrap();
     assert_eq!(counter.finish(), response);

@@ -9,7 +9,7 @@ use etcd_api::{Error, Maintenance, SnapshotSource};
 use etcd_apply::{Request, Response};
 use etcd_consensus::{TransferError, TransferLeaderError};
 use etcd_membership::MemberId;
-use etcd_mvcc::HashKv;
+use etcd_mvcc::{HashKv, UsageError};
 use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
 use etcd_proto::etcdserverpb::downgrade_request::DowngradeAction;
 use etcd_proto::etcdserverpb::{AlarmMember, AlarmRequest, AlarmType, UsageRequest, UsageResponse};
@@ -17,7 +17,7 @@ use etcd_storage::{Bucket, DefragmentError, Defragmented, Storage};
 use etcd_telemetry::with_causes;
 use tracing::{info, warn};
 
-use crate::errors::unexpected;
+use crate::errors::{range_error, unexpected};
 use crate::quota::limit::Quota;
 use crate::replica::ServerReplica;
 use crate::replica::backup::Backup;
@@ -142,12 +142,16 @@ impl Maintenance for ServerReplica {
     }
 
     async fn usage(&self, request: UsageRequest) -> Result<UsageResponse, Error> {
-        // The count keeps the permit, because it continues if the client disconnects.
+        // The count keeps the permit, because it ends a little after the client has disconnected.
         let permit = Arc::clone(&self.0.usage).acquire_owned().await.map_err(|_| Error::Stopped)?;
         let store = self.0.store.clone();
+        let (sender, _waiting) = tokio::sync::oneshot::channel::<()>();
         let count = move || {
             let _held = permit;
-            store.usage(&request).map_err(internal)
+            store.usage(&request, || !sender.is_closed()).map_err(|error| match error {
+                UsageError::Range(error) => range_error(error),
+                other => internal(other),
+            })
         };
         tokio::task::spawn_blocking(count).await.map_err(|_| Error::Stopped)?
     }
