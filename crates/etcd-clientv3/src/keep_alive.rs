@@ -41,10 +41,12 @@ impl Session {
     /// # Errors
     /// As [`Client::call_without_limit`].
     pub async fn open(client: &Client, ttl: i64) -> Result<Self, CallError> {
+        // The server counts from the grant, not from the arrival of its response.
+        let sent = Instant::now();
         let granted =
             client.call_without_limit(&calls::LEASE_GRANT, LeaseGrantRequest { ttl, id: 0 }).await?;
         let mut renewals = KeepAlive::new(client.clone(), granted.id);
-        renewals.extend(Instant::now(), granted.ttl);
+        renewals.extend(sent, granted.ttl);
         let task = tokio::spawn(async move { while renewals.next().await.is_some() {} });
         Ok(Self { lease: granted.id, renewals: AbortOnDropHandle::new(task) })
     }
