@@ -1,4 +1,4 @@
-//! Slots: limits the number of concurrent responses that take long or need much memory.
+//! A fair semaphore: limits the number of concurrent responses that take long or need much memory.
 //!
 //! A response needs a slot from the first byte that is read until the last one is sent. If there is no free slot,
 //! clients wait for a limited time, and a limited number of them. A free slot is given to the users and connections that have the fewest. If a

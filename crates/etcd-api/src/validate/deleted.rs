@@ -1,4 +1,4 @@
-//! Finds transactions that need a key which they have deleted. They can only fail, and members of Go's etcd cannot apply them.
+//! Finds transactions that need a key which they have deleted. They can only fail.
 
 use etcd_proto::etcdserverpb::request_op::Request;
 use etcd_proto::etcdserverpb::{RequestOp, TxnRequest};
@@ -29,7 +29,7 @@ pub(super) fn effect(operation: &Request) -> Option<Effect<'_>> {
     }
 }
 
-/// Returns whether a transaction must stay out of the log, because members of Go's etcd cannot apply one of its branches.
+/// Returns whether a transaction must stay out of the log, because one of its branches can only fail.
 pub fn needs_a_deleted_key(txn: &TxnRequest) -> bool {
     is_found(txn, effect)
 }
