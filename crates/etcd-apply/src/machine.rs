@@ -293,6 +293,9 @@ impl Machine {
         let outcome = checked.map(|()| self.cluster.make(&change, txn.batch()));
         self.conf_state = Some(state);
         commit(txn, index)?;
+        // The log may not have the new commit index yet. After a crash, this member would wait for the votes of members
+        // that are gone.
+        self.storage.commit().map_err(|source| Fatal::Commit { index, source })?;
         let outcome = match outcome {
             Ok(effect) => {
                 observer.membership_changed(effect);

@@ -54,6 +54,14 @@ pub enum Fatal {
         /// The reason.
         source: etcd_mvcc::CommitError,
     },
+    /// A membership change could not be made durable.
+    #[error("cannot apply entry {index}: the commit failed")]
+    Commit {
+        /// The index of the entry.
+        index: u64,
+        /// The reason.
+        source: etcd_storage::WriteError,
+    },
     /// A row that affects the entry could not be read. Other members may be able to read it.
     #[error("cannot apply entry {index}: reading failed")]
     Read {

@@ -240,6 +240,11 @@ fn members_are_added_published_and_removed() {
     fixture.request(1, Request::ClusterVersionSet(ClusterVersionSetRequest { ver: "3.7.0".into() })).unwrap();
     fixture.change(&Change::Remove(MemberId::new(2))).unwrap();
     assert_eq!(fixture.machine.conf_state().map(|state| state.voters.clone()), Some(vec![1]));
+    assert_eq!(
+        fixture.machine.storage.durable_index(),
+        fixture.machine.applied(),
+        "a crash must not undo it"
+    );
     let last = fixture.seen.changes.last();
     assert_eq!(last, Some(&MembershipChange::Removed(MemberId::new(2))));
 
