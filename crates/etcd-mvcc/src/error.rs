@@ -40,6 +40,16 @@ pub enum RangeError {
     Storage(#[from] ReadError),
 }
 
+impl RangeError {
+    /// Returns whether the disk or its data are bad. Only another member can help then.
+    pub const fn is_unreadable(&self) -> bool {
+        matches!(
+            self,
+            Self::Damaged { .. } | Self::Storage(ReadError::Corrupt { .. } | ReadError::Database { .. })
+        )
+    }
+}
+
 /// The usage could not be counted.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use bytes::{Bytes, BytesMut};
-use etcd_mvcc::Store;
+use etcd_mvcc::{RangeError, Store};
 use etcd_proto::etcdserverpb::RangeRequest;
 use etcd_proto::mvccpb::event::EventType;
 use etcd_proto::mvccpb::{self, KeyValue};
@@ -17,7 +17,7 @@ const FIELD: u32 = 11;
 pub struct Event {
     message: mvccpb::Event,
     plain: OnceLock<Bytes>,
-    previous: OnceLock<Option<KeyValue>>,
+    previous: OnceLock<Result<Option<KeyValue>, RangeError>>,
     with_previous: OnceLock<Bytes>,
 }
 
@@ -30,6 +30,14 @@ impl Event {
     /// Returns the event without the previous key-value pair.
     pub fn message(&self) -> &mvccpb::Event {
         &self.message
+    }
+
+    /// Checks that the previous key-value pair is not missing by an error.
+    ///
+    /// # Errors
+    /// If its row is corrupt, or cannot be read. The event must not be sent with the previous pair then.
+    pub fn check_previous(&self, store: &Store) -> Result<(), &RangeError> {
+        self.read_previous(store).as_ref().map(drop)
     }
 
     /// Returns the event with the key-value pair that it replaced or deleted, if there was one and it is not
@@ -66,21 +74,27 @@ impl Event {
         FIXED + self.message.kv.as_ref().map_or(0, |pair| pair.key.len() + pair.value.len())
     }
 
+    fn previous(&self, store: &Store) -> Option<&KeyValue> {
+        self.read_previous(store).as_ref().ok()?.as_ref()
+    }
+
     /// Reads the previous pair when it is first needed. Most watchers do not need it, and it must not delay
     /// the writer.
-    fn previous(&self, store: &Store) -> Option<&KeyValue> {
-        let read = || {
-            let pair = self.message.kv.as_ref()?;
-            let is_create = !is_delete(&self.message) && pair.create_revision == pair.mod_revision;
-            if is_create {
-                return None;
-            }
+    fn read_previous(&self, store: &Store) -> &Result<Option<KeyValue>, RangeError> {
+        self.previous.get_or_init(|| {
+            let is_create =
+                |pair: &KeyValue| !is_delete(&self.message) && pair.create_revision == pair.mod_revision;
+            let Some(pair) = self.message.kv.as_ref().filter(|pair| !is_create(pair)) else {
+                return Ok(None);
+            };
             let revision = pair.mod_revision - 1;
-            let request = RangeRequest { key: pair.key.clone(), revision, ..RangeRequest::default() };
-            // If the pair is compacted by now, the event has none, as in etcd.
-            store.range(&request).ok()?.0.kvs.pop()
-        };
-        self.previous.get_or_init(read).as_ref()
+            match store.range(&RangeRequest { key: pair.key.clone(), revision, ..RangeRequest::default() }) {
+                Ok((mut response, _)) => Ok(response.kvs.pop()),
+                Err(error) if error.is_unreadable() => Err(error),
+                // If the pair is compacted by now, the event has none, as in etcd.
+                Err(_) => Ok(None),
+            }
+        })
     }
 }
 

@@ -117,6 +117,14 @@ impl Core {
         self.remove(key.slot);
     }
 
+    /// Ends a watcher whose next events cannot be read.
+    pub(crate) fn fail(&mut self, key: Key, reason: String, current: i64) {
+        let Some(watcher) = self.get_mut(key) else { return };
+        let (stream, id) = (watcher.stream, watcher.spec.id);
+        self.remove(key.slot);
+        self.respond(stream, Response::Revoked { id, reason: reason.into(), revision: current });
+    }
+
     fn park(&mut self, key: Key) {
         let Some(watcher) = self.get_mut(key) else { return };
         watcher.state = State::Parked;

@@ -43,12 +43,13 @@ impl<'a> Encoder<'a> {
     /// bytes are copied here.
     ///
     /// # Errors
-    /// If a message is larger than gRPC allows.
+    /// If a message is larger than gRPC allows, or a previous pair cannot be read.
     pub(super) fn frames(&mut self, response: &Response, out: &mut BytesMut) -> Result<usize, Status> {
         let Response::Events(events) = response else {
             encode_into(&self.plain(response), out)?;
             return Ok(1);
         };
+        self.check(events)?;
         if !events.fragment {
             self.frame(events, 0..events.events.len(), out)?;
             return Ok(1);
@@ -62,8 +63,12 @@ impl<'a> Encoder<'a> {
     }
 
     /// Returns the messages of `response`.
-    pub(super) fn messages(&mut self, response: &Response) -> Vec<WatchResponse> {
-        let Response::Events(events) = response else { return vec![self.plain(response)] };
+    ///
+    /// # Errors
+    /// If a previous pair cannot be read.
+    pub(super) fn messages(&mut self, response: &Response) -> Result<Vec<WatchResponse>, Status> {
+        let Response::Events(events) = response else { return Ok(vec![self.plain(response)]) };
+        self.check(events)?;
         let parts =
             if events.fragment { self.parts(events) } else { iter::once(0..events.events.len()).collect() };
         self.set_revision(events.revision);
@@ -81,7 +86,14 @@ impl<'a> Encoder<'a> {
             events: events.events[part].iter().map(message).collect(),
             ..WatchResponse::default()
         };
-        parts.into_iter().map(part).collect()
+        Ok(parts.into_iter().map(part).collect())
+    }
+
+    /// Checks that the requested previous pairs can be read. After `Unavailable`, clients resume at another member.
+    fn check(&self, events: &Events) -> Result<(), Status> {
+        let mut with_previous = events.events.iter().take_while(|_| events.previous);
+        let checked = with_previous.try_for_each(|event| event.check_previous(self.session.stream.store()));
+        checked.map_err(|error| Status::unavailable(format!("etcdserver: {error}")))
     }
 
     /// Appends the frame of a message with some of the events.

@@ -59,7 +59,9 @@ impl WatchStream {
             let mut batch = VecDeque::new();
             poll_fn(|context| self.session.poll(context, &mut batch)).await?;
             let mut encoder = Encoder::new(&self.session);
-            self.ready.extend(batch.iter().flat_map(|response| encoder.messages(response)));
+            for response in &batch {
+                self.ready.extend(encoder.messages(response)?);
+            }
         }
     }
 }

@@ -6,7 +6,11 @@ use std::process::Command;
 
 use etcd_client::{Client, CompactionOptions, DeleteOptions};
 use etcd_it::{Ctl, TestCluster, cluster, etcdutl, is_go_3_4, runtime, start};
+use etcd_proto::etcdserverpb::watch_client::WatchClient;
+use etcd_proto::etcdserverpb::watch_request::RequestUnion;
+use etcd_proto::etcdserverpb::{WatchCreateRequest, WatchRequest};
 use etcd_testkit::Signal;
+use tokio_stream::StreamExt as _;
 
 use crate::load::put_many;
 use crate::single_member::SingleMember;
@@ -81,9 +85,36 @@ fn a_corrupt_value_is_neither_served_nor_saved() {
     let error = ctl.error(&["get", "large"]);
     assert!(error.contains(&want), "{error}");
     assert_eq!(ctl.ok(&["get", "small"]), "small\n1\n");
+    assert_eq!(ctl.ok(&["del", "large"]), "1\n");
+    runtime().block_on(check_watchers(&member.spec.client_url(), &want));
     let backup = member.scratch.join("backup");
     let error = ctl.error(&["snapshot", "save", backup.to_str().unwrap()]);
     assert!(error.contains(&want) && !backup.exists(), "{error}");
+}
+
+/// The value of `large` at revision 2 is corrupt, and the key was deleted at revision 4.
+async fn check_watchers(url: &str, error: &str) {
+    let from = |key: &'static str, start_revision, prev_kv| {
+        let create = WatchCreateRequest { key: key.into(), start_revision, prev_kv, ..Default::default() };
+        WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) }
+    };
+    let open = async |requests: Vec<WatchRequest>| {
+        let requests = tokio_stream::iter(requests).chain(tokio_stream::pending());
+        WatchClient::connect(url.to_owned()).await.unwrap().watch(requests).await.unwrap().into_inner()
+    };
+    let both = open(vec![from("large", 2, false), from("small", 2, false)]).await.map(Result::unwrap);
+    let mut both: Vec<_> = both.filter(|response| !response.created).take(2).collect().await;
+    both.sort_by_key(|response| response.watch_id);
+    assert!(both[0].canceled && both[0].cancel_reason.contains(error), "{both:?}");
+    assert_eq!(both[1].events.len(), 1, "other watchers continue");
+    let mut with_previous = open(vec![from("large", 4, true)]).await;
+    let status = loop {
+        match with_previous.next().await.unwrap() {
+            Ok(response) => assert!(response.events.is_empty(), "{response:?}"),
+            Err(status) => break status,
+        }
+    };
+    assert!(status.message().contains(error), "{status:?}");
 }
 
 #[test]
