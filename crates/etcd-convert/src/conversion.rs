@@ -205,7 +205,8 @@ impl Conversion {
             state.check_members()?;
             v2_keys::find(&self.location, state)?
         } else {
-            database.buckets()?.iter().any(|bucket| bucket == Bucket::V2.name()).then(|| "/".to_owned())
+            let is_stored = database.buckets()?.iter().any(|bucket| bucket == Bucket::V2.name());
+            is_stored.then(|| "/".to_owned()).or_else(|| v2_keys::unapplied(state))
         };
         match v2_key {
             Some(key) if !self.force => Err(ConvertError::V2Keys { key }),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use etcd_apply::{Envelope, Request};
 use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb::{self, EntryType};
 use etcd_proto::{etcdserverpb, snappb};
@@ -27,6 +28,17 @@ pub(crate) fn find(location: &Location, state: &State) -> Result<Option<String>,
         }
     }
     Ok(names.into_keys().next().map(|name| format!("/{name}")))
+}
+
+/// Returns a key that a member of this server may have written after the last commit of its database.
+pub(crate) fn unapplied(state: &State) -> Option<String> {
+    let mut names = Names::new();
+    for entry in state.log.entries.iter().filter(|entry| entry.index > state.mark.index) {
+        if let Ok(Envelope { request: Request::V2(request), .. }) = Envelope::decode(entry.data.clone()) {
+            apply(&mut names, &request, entry.index <= state.log.hard_state.commit);
+        }
+    }
+    names.into_keys().next().map(|name| format!("/{name}"))
 }
 
 fn in_snapshot(location: &Location, state: &State) -> Result<Names, FileError> {
