@@ -16,3 +16,10 @@ pub(crate) fn show_progress() -> Box<dyn FnMut(u64, u64)> {
     let mut progress = Progress::new();
     Box::new(move |done, total| progress.show("reading the database", done, total, go::size))
 }
+
+/// Returns the size of a database file and of the large values beside it, in bytes.
+pub(crate) fn size(path: &Path) -> Result<u64> {
+    let segments = std::fs::read_dir(etcd_storage::values_directory(path)).into_iter().flatten();
+    let files = segments.map(|entry| entry?.metadata()).chain([path.metadata()]);
+    Ok(files.map(|file| file.map(|file| file.len())).sum::<std::io::Result<u64>>()?)
+}

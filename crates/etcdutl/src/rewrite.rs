@@ -32,7 +32,7 @@ pub(crate) fn defragment(data_dir: &Path, lock_timeout: LockTimeout) -> Result<(
     let path = Location::new(data_dir, None).database;
     let database = database::open(&path, lock_timeout)?;
     let _lock = database.lock()?;
-    let (kind, before) = (database.kind(), size(&path)?);
+    let (kind, before) = (database.kind(), database::size(&path)?);
     replace(database, &path, Content::new)?;
     if kind == Kind::Rust {
         // This removes the segments of the old database.
@@ -40,15 +40,8 @@ pub(crate) fn defragment(data_dir: &Path, lock_timeout: LockTimeout) -> Result<(
         options.owns_directory = true;
         Storage::open(options)?.close()?;
     }
-    let after = size(&path)?;
+    let after = database::size(&path)?;
     Ok((path, [before, after]))
-}
-
-/// Returns the size of a database file and of the large values beside it, in bytes.
-fn size(path: &Path) -> Result<u64> {
-    let segments = fs::read_dir(etcd_storage::values_directory(path)).into_iter().flatten();
-    let files = segments.map(|entry| entry?.metadata()).chain([path.metadata()]);
-    Ok(files.map(|file| file.map(|file| file.len())).sum::<std::io::Result<u64>>()?)
 }
 
 /// Converts the database of Go's etcd to the format of another version. `force` skips the checks.

@@ -1,7 +1,6 @@
 //! Statistics of a database file.
 
 use std::collections::HashSet;
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -45,7 +44,7 @@ pub(crate) fn status(path: &Path, lock_timeout: LockTimeout) -> Result<Status> {
         (Content::new(database), size)
     } else {
         let index = database.applied()?;
-        (backup(database, index)?, fs::metadata(path)?.len())
+        (backup(database, index)?, database::size(path)?)
     };
     let version = content.get(Bucket::META, STORAGE_VERSION)?.unwrap_or_default();
     let mut sum = Sum::default();
