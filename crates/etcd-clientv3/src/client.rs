@@ -20,10 +20,13 @@ impl Client {
     /// Creates a client, waits for a connection, and logs in if there is a user with a password.
     ///
     /// # Errors
-    /// If no endpoint responds in time, or the login fails.
+    /// [`CallError::Unreachable`] with the reasons if no endpoint can be reached in time, or the error of the login.
     pub async fn connect(settings: Settings) -> Result<Self, CallError> {
         let client = Self::new(settings);
-        client.connection().await?;
+        client.connection().await.map_err(|error| match error {
+            CallError::Deadline(reasons) if !reasons.is_empty() => CallError::Unreachable(reasons),
+            other => other,
+        })?;
         client.login().await?;
         Ok(client)
     }

@@ -20,7 +20,7 @@ pub(crate) struct Token {
 impl Token {
     pub(crate) fn of(user: Option<&User>) -> Self {
         let value = match user {
-            Some(User::Token(token)) => header(token),
+            Some(User::Token(token)) => header(token.trim()),
             _ => None,
         };
         Self { value: Mutex::new(value), renewal: tokio::sync::Mutex::new(()) }
@@ -41,6 +41,9 @@ impl Client {
     /// # Errors
     /// If the login fails, or there is no response within `login_timeout`.
     pub async fn login(&self) -> Result<(), CallError> {
+        if matches!(self.settings.user, Some(User::Token(_))) && self.token.get().is_none() {
+            return Err(Status::invalid_argument("the token is not valid in a header").into());
+        }
         let Some((name, password)) = self.credentials() else { return Ok(()) };
         let request = AuthenticateRequest { name: name.to_owned(), password: password.to_owned() };
         // Boxed so that the future of each call does not contain a second call.
