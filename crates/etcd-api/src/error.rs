@@ -33,7 +33,7 @@ macro_rules! table {
                 limit: u64,
             },
             /// The response needs more memory than allowed. Not in etcd's table.
-            #[error("etcdserver: the answer is larger than {} MiB, read less at once", .limit >> 20)]
+            #[error("etcdserver: the response is larger than {} MiB, read less at once", .limit >> 20)]
             ResponseOverLimit {
                 /// The limit in bytes.
                 limit: usize,
@@ -47,7 +47,7 @@ macro_rules! table {
                 bytes: usize,
             },
             /// The request was applied, but the response cannot be returned for this reason.
-            #[error("etcdserver: the request was applied, but there is no answer: {0}")]
+            #[error("etcdserver: the request was applied, but there is no response: {0}")]
             AppliedWithoutResponse(Box<str>),
             /// An error that is not in the table. As in etcd, the code is `Unknown`, and the text is unchanged.
             #[error("{0}")]

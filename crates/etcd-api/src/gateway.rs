@@ -245,7 +245,7 @@ fn success(body: axum::body::Body) -> Response<Body> {
 }
 
 fn malformed() -> Status {
-    Status::internal("the answer cannot be shown as JSON")
+    Status::internal("the response cannot be shown as JSON")
 }
 
 #[cfg(test)]

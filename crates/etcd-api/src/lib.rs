@@ -54,7 +54,7 @@ mod router;
 pub use error::Error;
 pub use options::Options;
 pub use replica::{
-    Access, AccountChange, Accounts, Caller, CancelCheck, CommonName, Credentials, Deferred, Delay,
+    Access, AccountChange, AuthService, Caller, CancelCheck, CommonName, Credentials, Deferred, Delay,
     ExclusivePermit, KeyspaceHash, Maintenance, MemberView, MembersError, Membership, RangeCursor,
     RangePosition, RangeTail, Replica, ReplicaStatus, Reply, RequestTimings, SnapshotSource, Wait,
 };

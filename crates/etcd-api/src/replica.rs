@@ -23,7 +23,7 @@ use etcd_proto::etcdserverpb::{
 use crate::Error;
 
 pub use access::Access;
-pub use accounts::{AccountChange, Accounts};
+pub use accounts::{AccountChange, AuthService};
 pub use caller::Caller;
 pub use credentials::{CommonName, Credentials};
 pub use exclusive_permit::ExclusivePermit;
@@ -45,7 +45,7 @@ pub use timings::{Delay, RequestTimings, Wait};
 ///
 /// All methods must have a timeout of their own. The API only adds the deadline of the client.
 #[async_trait]
-pub trait Replica: Accounts + Maintenance + Membership {
+pub trait Replica: AuthService + Maintenance + Membership {
     /// Reads a range. The read is linearizable unless `serializable` is set.
     async fn range(&self, caller: &Caller, request: RangeRequest) -> Result<Reply<EncodedRange>, Error>;
 

@@ -76,7 +76,7 @@ pub async fn resolve(
     }
 }
 
-/// Returns the mistakes in the options that [`resolve`] can find without connecting to members or a discovery service. Host
+/// Returns the errors in the options that [`resolve`] can find without connecting to members or a discovery service. Host
 /// names in URLs are resolved for at most [`Options::resolve_limit`].
 pub async fn check(options: &Options, resolver: &impl HostResolver) -> Vec<BootstrapError> {
     match (&options.mechanism, options.mechanism.token()) {

@@ -7,7 +7,7 @@ use etcd_membership::{Cluster, ClusterId, ClusterVersion, Member, MemberId};
 use tokio::time::timeout;
 use tracing::warn;
 
-/// The reason why a member did not answer.
+/// The reason why a member did not respond.
 pub type ProbeError = Box<dyn std::error::Error + Send + Sync>;
 
 /// The versions that a member reports.
@@ -61,7 +61,7 @@ pub(crate) enum FetchError {
     NoMembers,
 }
 
-/// Sends a request to one URL after the other, and uses the first answer. Logs failures if `log` is set.
+/// Sends a request to one URL after the other, and uses the first response. Logs failures if `log` is set.
 ///
 /// # Source
 /// etcd `server/etcdserver/cluster_util.go`, `getClusterFromRemotePeers`.
@@ -129,6 +129,6 @@ async fn within<T>(
 ) -> Result<T, ProbeError> {
     match timeout(limit, response).await {
         Ok(response) => response,
-        Err(_) => Err(format!("no answer within {limit:?}").into()),
+        Err(_) => Err(format!("no response within {limit:?}").into()),
     }
 }

@@ -44,7 +44,7 @@ pub(crate) async fn new_cluster(
     })
 }
 
-/// Returns all mistakes in an initial cluster that can be found without connecting to other members.
+/// Returns all errors in an initial cluster that can be found without connecting to other members.
 pub(crate) async fn errors(
     options: &Options,
     map: &UrlsMap,

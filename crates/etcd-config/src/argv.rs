@@ -21,7 +21,7 @@ static COMMAND: LazyLock<Command> = LazyLock::new(|| {
 pub(crate) struct CommandLine {
     /// Flags with their values. If a flag is repeated, the last value counts.
     pub(crate) values: Vec<(&'static FlagSpec, String)>,
-    /// Probable mistakes.
+    /// Probable errors.
     pub(crate) warnings: Vec<String>,
     /// Whether there is a `-h` or `--help`.
     pub(crate) help: bool,

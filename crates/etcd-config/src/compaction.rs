@@ -28,7 +28,7 @@ impl Config {
         parse(&self.auto_compaction_mode, &self.auto_compaction_retention)
     }
 
-    /// Returns a warning if the retention is valid, but probably a mistake.
+    /// Returns a warning if the retention is valid, but probably an error.
     pub(crate) fn auto_compaction_warning(&self) -> Option<String> {
         let retention = &self.auto_compaction_retention;
         let effect = match self.auto_compaction().ok()? {

@@ -12,13 +12,13 @@ use crate::flags::{self, FlagSpec, Kind};
 use crate::value::{self, BadValue};
 use crate::yaml::{self, Node};
 
-/// The content of the file: values by flag, unknown keys, and mistakes.
+/// The content of the file: values by flag, unknown keys, and errors.
 #[derive(Debug, Default)]
 pub(crate) struct File {
     pub(crate) values: Vec<(&'static FlagSpec, Value)>,
     pub(crate) unknown: Vec<String>,
     pub(crate) errors: Vec<String>,
-    /// Probable mistakes with which etcd starts.
+    /// Probable errors with which etcd starts.
     pub(crate) warnings: Vec<String>,
     /// Invalid words that etcd reports only when it validates the whole configuration.
     pub(crate) late: Vec<(&'static FlagSpec, String)>,

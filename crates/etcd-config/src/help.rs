@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use crate::flags::{Kind, SECTIONS};
 use crate::support::UNSUPPORTED;
 
-/// Printed after a mistake in the arguments.
+/// Printed after an error in the arguments.
 pub const USAGE: &str = "Usage:
 
   etcd [flags]

@@ -1,4 +1,4 @@
-//! Returns all values of a configuration with their sources, and all mistakes.
+//! Returns all values of a configuration with their sources, and all errors.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -56,13 +56,13 @@ pub struct Setting {
 pub struct Inspection {
     /// The values of all flags, in the order of the help. Deprecated and ignored flags are only included if they are set.
     pub settings: Vec<Setting>,
-    /// The resulting configuration. The server would only start if there are no mistakes.
+    /// The resulting configuration. The server would only start if there are no errors.
     pub config: Box<Config>,
     /// Messages that the server would log.
     pub notices: Vec<Notice>,
-    /// All mistakes. etcd would only report the first one.
+    /// All errors. etcd would only report the first one.
     pub errors: Vec<String>,
-    /// The exit code of the server with these mistakes.
+    /// The exit code of the server with these errors.
     pub exit_code: u8,
 }
 

@@ -55,14 +55,14 @@ impl Layer {
     }
 }
 
-/// All layers, lowest first, and the mistakes in them.
+/// All layers, lowest first, and the errors in them.
 #[derive(Debug)]
 pub(crate) struct Layers {
     defaults: Layer,
     layers: Vec<Layer>,
     pub(crate) explicit: BTreeSet<&'static str>,
     pub(crate) late: Vec<(&'static str, String)>,
-    /// Probable mistakes with which etcd starts.
+    /// Probable errors with which etcd starts.
     pub(crate) warnings: Vec<String>,
 }
 
@@ -128,7 +128,7 @@ impl Layers {
         self.warnings.push(format!("the setting {flag} is ignored, as in etcd 3.7: {reason}"));
     }
 
-    /// Moves values from old flag names to the new ones. Returns mistakes and warnings.
+    /// Moves values from old flag names to the new ones. Returns errors and warnings.
     pub(crate) fn rename(&mut self) -> (Vec<String>, Vec<String>) {
         let (mut errors, mut warnings) = (Vec::new(), Vec::new());
         let mut top = Layer::new(Source::Derived);

@@ -2,11 +2,11 @@
 //!
 //! - One table ([`flags`]) has every flag of etcd 3.4 to 3.7, with its name, its `ETCD_…` variable and its
 //!   key in the file. Command line, environment, file and help use this table.
-//! - All mistakes are reported at once, with etcd's texts. The first one is the one that etcd would report.
+//! - All errors are reported at once, with etcd's texts. The first one is the one that etcd would report.
 //! - If a flag is set whose feature is not available yet, the start fails with a one-line message. No flag
 //!   is silently ignored.
 //! - Debug output, notices and messages never contain secrets.
-//! - [`inspect`] returns all values with their sources, and all mistakes.
+//! - [`inspect`] returns all values with their sources, and all errors.
 //!
 //! This crate reads no clock and no environment: the caller passes arguments and variables. The only file
 //! that it may read is the configuration file ([`parse_with`] can replace even that). It does not access data

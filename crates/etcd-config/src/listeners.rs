@@ -7,7 +7,7 @@ impl Config {
     /// Checks that every listen URL can be served with the configured certificates.
     ///
     /// etcd checks this when it binds the URLs. Here it is a separate step after the check of the initial
-    /// cluster, so that mistakes in the cluster are reported first.
+    /// cluster, so that errors in the cluster are reported first.
     ///
     /// # Errors
     /// One of etcd's texts for each URL.

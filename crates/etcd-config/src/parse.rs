@@ -32,11 +32,11 @@ pub enum Invocation {
 /// The reason why there is no configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// All mistakes, never empty. The first one is the one that etcd would report.
+    /// All errors, never empty. The first one is the one that etcd would report.
     pub errors: Vec<String>,
     /// The exit code of the process: 2 if the arguments cannot be parsed, otherwise 1.
     pub exit_code: u8,
-    /// Whether to print [`help::USAGE`] after the mistakes.
+    /// Whether to print [`help::USAGE`] after the errors.
     pub usage: bool,
 }
 
@@ -51,7 +51,7 @@ impl Failure {
 }
 
 impl fmt::Display for Failure {
-    /// Writes one mistake per line.
+    /// Writes one error per line.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.errors.join("\n"))
     }
@@ -66,7 +66,7 @@ impl std::error::Error for Failure {}
 /// argument and as a variable.
 ///
 /// # Errors
-/// All mistakes that can be found.
+/// All errors that can be found.
 pub fn parse(
     argv: impl IntoIterator<Item = OsString>,
     env: impl IntoIterator<Item = (OsString, OsString)>,
@@ -176,12 +176,12 @@ fn from_environment(line: &CommandLine, environment: Environment, arguments: Lay
     let mut layers = Layers::new();
     layers.warnings.clone_from(&line.warnings);
     errors.extend(layers.push_texts(Source::Variable, &environment.values, describe_variable));
-    // Parsed again, because arguments override the environment. Their mistakes were reported before.
+    // Parsed again, because arguments override the environment. Their errors were reported before.
     layers.push_texts(Source::Argument, &line.values, describe_argument);
     Values { layers, errors, notices, from_file: false, has_bad_arguments: false }
 }
 
-/// A checked configuration. It can only be used if there are no mistakes.
+/// A checked configuration. It can only be used if there are no errors.
 pub(crate) struct Checked {
     pub(crate) config: Box<Config>,
     pub(crate) notices: Vec<Notice>,

@@ -70,7 +70,7 @@ pub(crate) fn parse(flag: &FlagSpec, text: &str) -> Result<Value, BadValue> {
     })
 }
 
-/// Returns a warning if a valid text is probably a mistake.
+/// Returns a warning if a valid text is probably an error.
 pub(crate) fn warning(flag: &FlagSpec, text: &str) -> Option<String> {
     (flag.kind == Kind::Duration && duration::is_negative(text))
         .then(|| format!("--{} is negative; 0 is used", flag.name))

@@ -37,7 +37,7 @@ pub(crate) enum Node {
 #[derive(Debug)]
 pub(crate) struct Document {
     pub(crate) root: Node,
-    /// Texts about probable mistakes. They contain no values, which could be secrets.
+    /// Texts about probable errors. They contain no values, which could be secrets.
     pub(crate) warnings: Vec<String>,
 }
 

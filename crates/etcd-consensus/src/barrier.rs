@@ -28,7 +28,7 @@ pub struct ReadBarrier<W> {
 #[derive(Debug)]
 struct Request<W> {
     readers: Vec<W>,
-    /// Contexts of all attempts. An answer to any of them is valid.
+    /// Contexts of all attempts. A response to any of them is valid.
     contexts: std::ops::Range<u64>,
     sent_to: Leadership,
     age: u32,
@@ -41,7 +41,7 @@ pub enum ReadPoll {
     Idle,
     /// A request for new readers was sent.
     Sent,
-    /// The open request was repeated, because its answer is late or the leader changed.
+    /// The open request was repeated, because its response is late or the leader changed.
     Resent,
 }
 
@@ -106,17 +106,17 @@ impl<W> ReadBarrier<W> {
         ReadPoll::Sent
     }
 
-    /// Handles an answer from the core.
+    /// Handles a response from the core.
     pub fn respond(&mut self, state: ReadState) {
         if let Some(open) = self.open.take_if(|open| open.contexts.contains(&state.context)) {
-            // An older answer may have a higher index than a newer one. Readers are released in the order of
-            // the answers, so the index must not decrease.
+            // An older response may have a higher index than a newer one. Readers are released in the order of
+            // the responses, so the index must not decrease.
             let index = self.answered.back().map_or(state.index, |(last, _)| state.index.max(*last));
             self.answered.push_back((index, open.readers));
         }
     }
 
-    /// Returns the next readers that may read, with the index from their answer. `applied` is the applied
+    /// Returns the next readers that may read, with the index from their response. `applied` is the applied
     /// index.
     pub fn release(&mut self, applied: u64) -> Option<(u64, Vec<W>)> {
         self.answered.pop_front_if(|(index, _)| *index <= applied)

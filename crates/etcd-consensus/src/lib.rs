@@ -13,7 +13,7 @@
 //! # Invariants
 //!
 //! - A follower sends a message only after everything that it refers to is durable; a leader sends at once.
-//!   Rounds become durable in order, and [`Core::persisted`] is called before any answer can arrive.
+//!   Rounds become durable in order, and [`Core::persisted`] is called before any response can arrive.
 //! - Entries are applied in order, once per start of the process, and only when they are committed *and*
 //!   durable on this member. After a restart, applying continues after the last entry that the state machine
 //!   holds durably.
@@ -41,8 +41,8 @@
 //! # Cost of a read
 //!
 //! One push, one `unpark`, and a wake-up of the reader. All readers that wait on one member share one *read
-//! index request*: a message to the leader, and its answer. All requests that wait on the leader share one
-//! *heartbeat round*: a heartbeat to each follower, and its answer. A leader runs one heartbeat round at a
+//! index request*: a message to the leader, and its response. All requests that wait on the leader share one
+//! *heartbeat round*: a heartbeat to each follower, and its response. A leader runs one heartbeat round at a
 //! time (if one is lost, another follows), and a round never answers a request that arrived after it began.
 //!
 //! ```

@@ -38,5 +38,5 @@ pub mod fuzz;
 
 pub use endpoints::{Endpoint, find_endpoints, find_ranked_endpoints};
 pub use error::DnsError;
-pub use members::{Found, Options, find_members};
+pub use members::{DiscoveredCluster, Options, find_members};
 pub use target::Target;

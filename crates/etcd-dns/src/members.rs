@@ -55,7 +55,7 @@ impl Options {
 /// The cluster in the records.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Found {
+pub struct DiscoveredCluster {
     /// The URLs of the SRV targets. The entry of this member has its name; the others have numbers until
     /// those members publish their names.
     pub members: UrlsMap,
@@ -72,7 +72,7 @@ pub struct Found {
 /// # Source
 /// etcd `client/pkg/srv/srv.go`, `GetCluster`; `server/embed/config.go`, `GetDNSClusterNames`. Differences:
 /// one counter numbers the entries of both services, and a target without an address is an error.
-pub async fn find_members(options: &Options, resolver: &Resolver) -> Result<Found, DnsError> {
+pub async fn find_members(options: &Options, resolver: &Resolver) -> Result<DiscoveredCluster, DnsError> {
     let begin = Instant::now();
     let may_pass = |error: &DnsError| match error {
         DnsError::LocalMissing { mismatch, .. } => mismatch.is_none() && begin.elapsed() < OWN_RECORD_LIMIT,
@@ -82,7 +82,7 @@ pub async fn find_members(options: &Options, resolver: &Resolver) -> Result<Foun
     wait_for("the DNS records of the cluster", options.limit, may_pass, || search(options, resolver)).await
 }
 
-async fn search(options: &Options, resolver: &Resolver) -> Result<Found, DnsError> {
+async fn search(options: &Options, resolver: &Resolver) -> Result<DiscoveredCluster, DnsError> {
     let deadline = Instant::now() + SEARCH_LIMIT;
     let own = own_addresses(options, resolver, deadline).await?;
     let mut search = Search { resolver, deadline, entries: Entries::new(options, own) };
@@ -186,7 +186,7 @@ impl<'a> Entries<'a> {
     }
 
     /// Returns the cluster if this member is in it. `causes` has the reason for each service without records.
-    pub(crate) fn finish(self, mut causes: Vec<String>) -> Result<Found, DnsError> {
+    pub(crate) fn finish(self, mut causes: Vec<String>) -> Result<DiscoveredCluster, DnsError> {
         if self.pairs.is_empty() && self.mismatch.is_none() {
             return Err(DnsError::NothingFound { causes });
         }
@@ -204,7 +204,7 @@ impl<'a> Entries<'a> {
         }
         let members = self.pairs.join(",").parse().map_err(|cause| DnsError::Url { cause })?;
         let server_name = (tls > 0).then(|| self.options.domain.trim_end_matches('.').to_owned());
-        Ok(Found { members, server_name })
+        Ok(DiscoveredCluster { members, server_name })
     }
 }
 

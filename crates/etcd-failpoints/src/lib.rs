@@ -26,7 +26,7 @@ pub enum StartError {
     /// A place does not exist, or its terms cannot be read.
     #[error("cannot use GOFAIL_FAILPOINTS: {reason}")]
     Settings {
-        /// The mistake.
+        /// The error.
         reason: String,
     },
     /// The port for settings cannot be opened.
@@ -34,7 +34,7 @@ pub enum StartError {
     Listen {
         /// The value of the variable.
         address: String,
-        /// The mistake.
+        /// The error.
         reason: String,
     },
 }

@@ -28,7 +28,7 @@ struct Setting {
 /// The request names no place.
 pub(crate) struct Unknown;
 
-/// Sets `<place>=<terms>;<place>=<terms>…`: all of them, or none if there is a mistake.
+/// Sets `<place>=<terms>;<place>=<terms>…`: all of them, or none if there is an error.
 pub(crate) fn set_all(list: &str) -> Result<(), String> {
     let mut settings = Vec::new();
     for item in list.split(';').filter(|item| !item.is_empty()) {

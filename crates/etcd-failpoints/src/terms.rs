@@ -26,7 +26,7 @@ pub(crate) struct Term {
     pub(crate) action: Action,
 }
 
-/// Reads a list of terms. Returns `None` if it contains a mistake.
+/// Reads a list of terms. Returns `None` if it contains an error.
 pub(crate) fn parse(mut text: &str) -> Option<Vec<Term>> {
     let mut terms = Vec::new();
     loop {

@@ -12,7 +12,7 @@ pub struct Renewed {
     /// The new remaining time, in seconds.
     pub ttl: i64,
     /// Whether a checkpoint has a lower remaining time. The next leader would count from it, so it must be
-    /// reset (with a checkpoint of 0) before the client gets its answer.
+    /// reset (with a checkpoint of 0) before the client gets its response.
     pub has_checkpoint: bool,
 }
 

@@ -51,7 +51,7 @@ impl ClusterVersion {
         Self { major, minor }
     }
 
-    /// Returns the format `3.7`, for answers. [`fmt::Display`] writes the stored format, `3.7.0`.
+    /// Returns the format `3.7`, for responses. [`fmt::Display`] writes the stored format, `3.7.0`.
     pub fn short(self) -> String {
         format!("{}.{}", self.major, self.minor)
     }

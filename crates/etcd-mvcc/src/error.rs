@@ -33,7 +33,7 @@ pub enum RangeError {
     #[error("there is more to read than is allowed")]
     OverBudget,
     /// The caller no longer needs the response.
-    #[error("the answer is not wanted any more")]
+    #[error("the response is not wanted any more")]
     Abandoned,
     /// The storage could not be read.
     #[error(transparent)]

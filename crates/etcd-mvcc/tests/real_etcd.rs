@@ -62,7 +62,7 @@ impl Etcd {
     /// Returns the hash of all rows up to `revision`. Revision 0 means the latest one.
     fn hash(&self, revision: i64) -> u32 {
         let text = self.ctl(&["endpoint", "hashkv", "--rev", &revision.to_string(), "-w", "json"]);
-        let (_, rest) = text.split_once("\"hash\":").expect("the answer has a hash");
+        let (_, rest) = text.split_once("\"hash\":").expect("the response has a hash");
         let digits: String = rest.chars().take_while(char::is_ascii_digit).collect();
         digits.parse().unwrap()
     }

@@ -13,7 +13,7 @@
 //!
 //! - The resolver of the C library is not used. It cannot be cancelled, and in a static program it loads the
 //!   modules of another C library. The releases of Go's etcd do not use it either.
-//! - No answer and no file is cached, so a changed record or file applies to the next connection.
+//! - No response and no file is cached, so a changed record or file applies to the next connection.
 //! - A lookup has its own time limit. It does not count as part of the time limit of a connection.
 //!
 //! ```no_run

@@ -103,7 +103,7 @@ impl Resolver {
         wait_for("a name to resolve", START_LIMIT, |_| true, || self.resolve(address)).await
     }
 
-    /// Returns the SRV records of `name`, in the order of the answer. The list is not empty.
+    /// Returns the SRV records of `name`, in the order of the response. The list is not empty.
     ///
     /// # Errors
     /// If there is no record, or no name server answers.

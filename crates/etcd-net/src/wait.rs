@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 use tracing::warn;
 
 /// The time for which a start waits for one thing. etcd waits as long for the names of its own URLs, and CoreDNS
-/// in Kubernetes keeps an answer for at most this time.
+/// in Kubernetes keeps a response for at most this time.
 pub const START_LIMIT: Duration = Duration::from_secs(30);
 
 /// The pause between two attempts.

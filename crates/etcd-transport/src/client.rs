@@ -38,7 +38,7 @@ pub enum FetchError {
         reason: String,
     },
     /// The response is an error, or cannot be decoded.
-    #[error("could not understand the answer of {url}: {reason}")]
+    #[error("could not understand the response of {url}: {reason}")]
     Reply {
         /// The URL.
         url: String,

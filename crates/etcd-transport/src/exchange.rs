@@ -33,7 +33,7 @@ pub(crate) enum ExchangeError {
     Http(hyper::Error),
     #[error("{0}")]
     Body(String),
-    #[error("the peer did not answer in time")]
+    #[error("the peer did not respond in time")]
     Timeout,
     #[error("the member has been permanently removed from the cluster")]
     Removed,
@@ -43,7 +43,7 @@ pub(crate) enum ExchangeError {
     IncompatibleVersion,
     #[error("the peer does not know this member")]
     NotFound,
-    #[error("unexpected answer {status}: {text}")]
+    #[error("unexpected response {status}: {text}")]
     Status { status: StatusCode, text: String },
 }
 

@@ -48,7 +48,7 @@ pub trait LeaseNode: Send + Sync + 'static {
     async fn time_to_live(&self, id: i64, keys: bool) -> Result<LeaseTimeToLiveResponse, LeaderLeaseError>;
 }
 
-/// The reason why the requested member cannot answer.
+/// The reason why the requested member cannot respond.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum LeaderLeaseError {

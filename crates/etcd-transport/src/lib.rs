@@ -24,7 +24,7 @@
 //!
 //! [`Transport::stop`] closes the streams. Call it before the listener drains, or at the same time.
 //!
-//! Requests about leases, which only the leader can answer, are sent with [`Transport::lease_client`]. The
+//! Requests about leases, which only the leader can respond, are sent with [`Transport::lease_client`]. The
 //! [`LeaseNode`] of [`lease_routes`] handles them.
 //!
 //! A process that is not a member yet uses [`PeerClient`] to ask members about their cluster.

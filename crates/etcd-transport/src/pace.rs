@@ -25,7 +25,7 @@ const SLACK: Duration = Duration::from_millis(2);
 type Latencies = dyn Fn(&mut u64) -> Vec<Duration>;
 
 /// A reader or writer that pauses if it is faster than its [`Controller`] allows.
-pub(crate) struct Paced<T> {
+pub(crate) struct RateLimited<T> {
     inner: T,
     latencies: Box<Latencies>,
     controller: Controller,
@@ -37,7 +37,7 @@ pub(crate) struct Paced<T> {
     interval: (usize, Instant),
 }
 
-impl<T> Paced<T> {
+impl<T> RateLimited<T> {
     /// `limit` is the maximum rate in bytes per second.
     pub(crate) fn new(
         inner: T,
@@ -77,7 +77,7 @@ impl<T> Paced<T> {
     }
 }
 
-impl<T: Write> Write for Paced<T> {
+impl<T: Write> Write for RateLimited<T> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.inner.write(bytes)?;
         self.passed(written);
@@ -89,7 +89,7 @@ impl<T: Write> Write for Paced<T> {
     }
 }
 
-impl<T: Read> Read for Paced<T> {
+impl<T: Read> Read for RateLimited<T> {
     fn read(&mut self, bytes: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(bytes)?;
         self.passed(read);

@@ -69,7 +69,7 @@ codes! {
     RefreshValue = 211, 400, "Value provided on refresh";
     /// A refresh changes the TTL, but the request has none.
     RefreshTtlRequired = 212, 400, "A TTL must be provided on refresh";
-    /// The cluster did not answer, or the store is full.
+    /// The cluster did not respond, or the store is full.
     RaftInternal = 300, 500, "Raft Internal Error";
     /// There is no leader.
     LeaderElect = 301, 500, "During Leader Election";

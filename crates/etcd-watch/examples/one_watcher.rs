@@ -22,7 +22,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     txn.put(&PutRequest { key: "foo".into(), value: "bar".into(), ..PutRequest::default() })?;
     txn.commit()?;
 
-    // The first answer confirms the watcher. The events follow, perhaps in the same batch.
+    // The first response confirms the watcher. The events follow, perhaps in the same batch.
     let mut changes = 0;
     while changes == 0 {
         for response in stream.batch().await? {

@@ -27,7 +27,7 @@ pub struct Options {
     /// Maximum size of the waiting events in one stream, in bytes. Beyond it, watchers read later events from
     /// the store.
     pub stream_bytes: usize,
-    /// Maximum number of waiting answers to requests in one stream. Beyond it, the stream ends.
+    /// Maximum number of waiting responses to requests in one stream. Beyond it, the stream ends.
     pub stream_answers: usize,
     /// Maximum size of the events in all streams, in bytes: those that wait, and those that consumers are
     /// processing. Beyond it, a stream accepts events only if its consumer waits for them.

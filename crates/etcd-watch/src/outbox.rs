@@ -20,8 +20,8 @@ pub enum End {
     /// The hub was closed.
     #[error("the watch hub is closed")]
     Closed,
-    /// The consumer sends requests faster than it reads the answers.
-    #[error("too many answers are waiting in the stream")]
+    /// The consumer sends requests faster than it reads the responses.
+    #[error("too many responses are waiting in the stream")]
     Overflow,
 }
 
@@ -30,7 +30,7 @@ pub enum End {
 pub(crate) struct Bounds {
     /// Size of events, in bytes.
     pub(crate) bytes: usize,
-    /// Number of answers to requests.
+    /// Number of responses to requests.
     pub(crate) responses: usize,
     /// Size of the events in all queues of the hub, in bytes. Beyond it, a queue only accepts events if its consumer
     /// waits for them.
@@ -127,7 +127,7 @@ impl Outbox {
         self.queue.lock().was_full
     }
 
-    /// Queues an answer to a request. If too many answers are waiting, the stream ends.
+    /// Queues a response to a request. If too many responses are waiting, the stream ends.
     pub(crate) fn push_response(&self, response: Response) -> Option<Waker> {
         let mut queue = self.queue.lock();
         if queue.request_responses >= self.bounds.responses {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::Event;
 
-/// The id in an answer that concerns all watchers of a stream, or a watcher that does not exist.
+/// The id in a response that concerns all watchers of a stream, or a watcher that does not exist.
 pub const ALL_WATCHERS: i64 = -1;
 
 /// A response to the consumer of a stream. Responses are in the order in which they happened.

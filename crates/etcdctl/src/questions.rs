@@ -10,7 +10,7 @@ const INTERRUPTED: u8 = 128 + 2;
 
 const CTRL_C: u8 = 3;
 
-/// Asks for a secret. The typed text is not visible. The end of the input is an empty answer.
+/// Asks for a secret. The typed text is not visible. The end of the input is an empty response.
 pub(crate) fn ask_secret(question: &str) -> Result<String, Failure> {
     screen::print(question.as_bytes())?;
     let hidden = Hidden::begin();

@@ -159,7 +159,7 @@ pub struct KeyHash {
 /// Asks one member for the hash of its keys, up to `revision`; 0 is the newest.
 ///
 /// # Errors
-/// If the member does not answer, or does not have this revision.
+/// If the member does not respond, or does not have this revision.
 pub async fn hash_kv(url: String, revision: i64) -> Result<KeyHash, String> {
     let mut client = MaintenanceClient::connect(url).await.map_err(|error| error.to_string())?;
     let response = client.hash_kv(HashKvRequest { revision }).await.map_err(|error| error.to_string())?;

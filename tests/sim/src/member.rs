@@ -183,7 +183,7 @@ impl Live {
         !self.log_jobs.is_empty() || !self.apply_jobs.is_empty() || self.installing.is_some()
     }
 
-    /// Returns whether clients wait for an answer.
+    /// Returns whether clients wait for a response.
     pub(crate) fn has_requests(&self) -> bool {
         !self.barrier.is_empty() || !self.waiting.is_empty()
     }

@@ -33,7 +33,7 @@ pub(crate) fn run(options: &Failover) -> anyhow::Result<()> {
             let (pause, puts) = measure(cluster, options)?;
             let pause = pause.as_secs_f64() * 1000.0;
             eprintln!(
-                "{} round {round}: no put for {pause:.1} ms; {} failed, {} without an answer",
+                "{} round {round}: no put for {pause:.1} ms; {} failed, {} without a response",
                 binary.display(),
                 puts.failed,
                 puts.unanswered

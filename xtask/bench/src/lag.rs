@@ -1,7 +1,7 @@
 //! Measures the time from the response to a write until a follower has the write.
 //!
 //! Each round of one client: a put on the leader, then serializable reads on a follower until one returns the new
-//! value. The measured latency begins with the answer of the put.
+//! value. The measured latency begins with the response of the put.
 
 use std::time::{Duration, Instant};
 
@@ -45,7 +45,7 @@ pub(crate) fn measure(target: &Target, load: &Load, _run: &Run, label: &str) -> 
     })
 }
 
-/// Writes, and returns the time from the answer until the follower has the new value.
+/// Writes, and returns the time from the response until the follower has the new value.
 async fn write_and_wait(
     leader: &mut Client,
     follower: &mut Client,

@@ -5,7 +5,7 @@
 //! from sending the put until the client reads the event from its stream.
 //!
 //! With `--streams`, all streams and the puts share one connection, and a put is complete when it is answered.
-//! This is what etcd's own load client does. Its result depends on how long the answers of puts wait behind
+//! This is what etcd's own load client does. Its result depends on how long the responses of puts wait behind
 //! events.
 
 use std::sync::Arc;

@@ -48,7 +48,7 @@ impl Call {
     /// Returns the call for a long operation, during which the user's token may expire.
     ///
     /// # Errors
-    /// The errors of [`crate::Accounts::for_stream`].
+    /// The errors of [`crate::AuthService::for_stream`].
     pub(crate) async fn for_stream(&self) -> Result<Self, Error> {
         Ok(Self { caller: self.replica.for_stream(&self.caller).await?, ..self.clone() })
     }

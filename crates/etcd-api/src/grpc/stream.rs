@@ -225,7 +225,7 @@ impl QueuedChunks {
 
 impl ChunkSource for QueuedChunks {
     fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Chunk> {
-        let cut = || Chunk::Cut(Status::internal("the answer was cut off"));
+        let cut = || Chunk::Cut(Status::internal("the response was cut off"));
         self.parts.poll_recv(context).map(|part| part.unwrap_or_else(cut))
     }
 

@@ -15,7 +15,7 @@ use crate::{Access, Caller, Error};
 /// The methods that check permissions have no default implementation. So a replica without users cannot allow all
 /// requests by mistake.
 #[async_trait]
-pub trait Accounts: Send + Sync + 'static {
+pub trait AuthService: Send + Sync + 'static {
     /// Checks that the caller has the required access level.
     ///
     /// # Errors
@@ -29,8 +29,8 @@ pub trait Accounts: Send + Sync + 'static {
     /// If it may not. Clients get [`Error::PermissionDenied`], except for errors about the token.
     async fn authorize_watch(&self, caller: &Caller, create: &WatchCreateRequest) -> Result<(), Error>;
 
-    /// Repeats the check of [`Accounts::authorize_watch`] with the current users and roles. `caller` is the result of
-    /// [`Accounts::for_stream`]. Commits wait for this method, so it must be fast.
+    /// Repeats the check of [`AuthService::authorize_watch`] with the current users and roles. `caller` is the result of
+    /// [`AuthService::for_stream`]. Commits wait for this method, so it must be fast.
     ///
     /// # Errors
     /// The errors of `authorize_watch`.

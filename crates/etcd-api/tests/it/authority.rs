@@ -56,7 +56,7 @@ impl Client {
         self.0.write_all(bytes).await.expect("the server reads");
         let mut kinds = Vec::new();
         loop {
-            let (kind, flags, id, _) = timeout(TIMEOUT, self.frame()).await.expect("an answer in time");
+            let (kind, flags, id, _) = timeout(TIMEOUT, self.frame()).await.expect("a response in time");
             if (kind, flags) == (SETTINGS, 0) {
                 self.0.write_all(&frame(SETTINGS, 1, 0, &[])).await.expect("the server reads");
             }
@@ -154,7 +154,7 @@ async fn a_replaced_authority_does_not_pass_the_host_whitelist() {
             .await
             .expect("the server reads");
         let body = loop {
-            if let (DATA, _, _, body) = timeout(TIMEOUT, client.frame()).await.expect("an answer in time") {
+            if let (DATA, _, _, body) = timeout(TIMEOUT, client.frame()).await.expect("a response in time") {
                 break String::from_utf8(body).expect("text");
             }
         };

@@ -45,7 +45,7 @@ async fn call(
         request = request.header(*name, *value);
     }
     let request = request.body(Full::new(Bytes::from_static(body))).expect("a valid request");
-    let (head, body) = sender.send_request(request).await.expect("an answer").into_parts();
+    let (head, body) = sender.send_request(request).await.expect("a response").into_parts();
     let rest = body.collect().await.expect("a whole body");
     let trailers = rest.trailers().cloned().unwrap_or_default();
     let status =
@@ -147,7 +147,7 @@ async fn a_request_that_never_ends_is_given_up() {
     let codec = tonic_prost::ProstCodec::<PutRequest, PutResponse>::default();
     let stream = tokio_stream::pending::<PutRequest>();
     let response = tokio::time::timeout(TIMEOUT, grpc.client_streaming(Request::new(stream), path, codec));
-    let status = response.await.expect("an answer in time").unwrap_err();
+    let status = response.await.expect("a response in time").unwrap_err();
     assert_eq!(
         (status.code(), status.message()),
         (Code::DeadlineExceeded, "the request was not sent in time")

@@ -44,7 +44,7 @@ async fn stall(mut sender: SendRequest<Body>, path: &'static str, arrives: usize
     let request =
         http::Request::post(format!("http://etcd{path}")).header("content-type", "application/grpc");
     let request = request.body(StreamBody::new(pieces).boxed_unsync()).expect("a valid request");
-    let response = sender.send_request(request).await.expect("an answer");
+    let response = sender.send_request(request).await.expect("a response");
     Status::from_header_map(response.headers()).expect("it is refused")
 }
 

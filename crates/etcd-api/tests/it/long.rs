@@ -81,7 +81,7 @@ async fn a_deadline_inside_a_message_resets_the_stream() {
     server.memory.state().is_late = true;
     let (_client, response) = call(&server, "/etcdserverpb.KV/Range", &all(), "3S").await;
     is_busy_with(&server, 0).await;
-    let error = response.into_body().collect().await.expect_err("the answer is not complete");
+    let error = response.into_body().collect().await.expect_err("the response is not complete");
     // gRPC clients convert this to `DeadlineExceeded`.
     assert!(format!("{error:?}").contains("CANCEL"), "{error:?}");
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use etcd_api::{
-    Access, Accounts, Caller, CancelCheck, Deferred, Error, KeyspaceHash, Maintenance, MemberView,
+    Access, AuthService, Caller, CancelCheck, Deferred, Error, KeyspaceHash, Maintenance, MemberView,
     MembersError, Membership, RangeCursor, Replica, ReplicaStatus, Reply,
 };
 use etcd_membership::{Change, ChangeError, ClusterId, Member, MemberId};
@@ -210,7 +210,7 @@ impl State {
 
 /// There are no user names: all clients with a token have all permissions.
 #[async_trait]
-impl Accounts for Memory {
+impl AuthService for Memory {
     async fn authorize(&self, caller: &Caller, access: Access) -> Result<(), Error> {
         let is_open = access == Access::Open || caller.token().is_some() || !self.auth_enabled();
         if is_open { Ok(()) } else { Err(Error::UserEmpty) }

@@ -56,7 +56,7 @@ pub(super) fn hint(token: &str, cause: &DiscoveryError) -> String {
             "read the message of the service; for v3 discovery, check --discovery-user and --discovery-password".to_owned()
         }
         DiscoveryError::Timeout => {
-            "the service accepts connections but does not answer: check that it is healthy, and start the member again".to_owned()
+            "the service accepts connections but does not respond: check that it is healthy, and start the member again".to_owned()
         }
         _ => "check --discovery: it is the URL of a token, such as http://host:2379/v2/keys/discovery/<token>; or \
               --discovery-endpoints: host:port of an etcd cluster"

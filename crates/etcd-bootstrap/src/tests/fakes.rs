@@ -83,7 +83,7 @@ impl PeerProbe for Peers {
     }
 }
 
-/// Fake names with addresses. The name `late` is resolved at the third attempt; `never` gets no answer.
+/// Fake names with addresses. The name `late` is resolved at the third attempt; `never` gets no response.
 #[derive(Default)]
 pub(crate) struct Names {
     known: BTreeMap<String, IpAddr>,

@@ -34,7 +34,7 @@ pub struct Discovery {
     /// v3: time between two pings.
     #[serde(rename = "discovery-keepalive-time", deserialize_with = "nanos")]
     pub keepalive_time: Duration,
-    /// v3: maximum time for the answer to a ping.
+    /// v3: maximum time for the response to a ping.
     #[serde(rename = "discovery-keepalive-timeout", deserialize_with = "nanos")]
     pub keepalive_timeout: Duration,
     /// v3: connect without TLS.

@@ -84,7 +84,7 @@ pub struct Config {
     /// Time between two pings to a client; 0 disables them.
     #[serde(deserialize_with = "fields::nanos")]
     pub grpc_keepalive_interval: Duration,
-    /// Maximum time for the answer to a ping; 0 disables pings.
+    /// Maximum time for the response to a ping; 0 disables pings.
     #[serde(deserialize_with = "fields::nanos")]
     pub grpc_keepalive_timeout: Duration,
     /// SO_REUSEPORT.

@@ -60,7 +60,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "discovery-keepalive-timeout",
         Duration,
         "6s",
-        "v3 discovery: maximum time for the answer to a ping.",
+        "v3 discovery: maximum time for the response to a ping.",
     )
     .yaml("discovery-config.client.keepalive-timeout"),
     flag("discovery-insecure-transport", Bool, "true", "v3 discovery: connect without TLS.")

@@ -103,7 +103,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "grpc-keepalive-timeout",
         Duration,
         "20s",
-        "Maximum time for the answer to a ping; after that, the connection is closed.",
+        "Maximum time for the response to a ping; after that, the connection is closed.",
     ),
     flag(
         "socket-reuse-port",

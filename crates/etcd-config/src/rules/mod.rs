@@ -12,7 +12,7 @@ use crate::{duration, gates};
 /// Invalid words, by flag.
 pub(crate) type LateWords = [(&'static str, String)];
 
-/// Returns all mistakes. The first one is the one that etcd would report.
+/// Returns all errors. The first one is the one that etcd would report.
 pub(crate) fn check(config: &Config, late: &LateWords) -> Vec<String> {
     let mut errors = Vec::new();
     discovery_fallback(config, &mut errors);

@@ -1,4 +1,4 @@
-//! Tests of the values with their sources, and of the mistakes.
+//! Tests of the values with their sources, and of the errors.
 
 use std::io;
 

@@ -142,7 +142,7 @@ fn rules_for_combinations_of_values() {
     accept(&["--listen-peer-urls=http://0.0.0.0:1,http://[::1]:1,http://localhost:2,unix:///tmp/s"], &[]);
 }
 
-/// The first mistake is the one that etcd reports. Features that are not available come last.
+/// The first error is the one that etcd reports. Features that are not available come last.
 #[test]
 fn all_mistakes_are_reported_at_once() {
     check(

@@ -35,7 +35,7 @@ fn readers_share_the_next_request() {
     barrier.add("c");
     assert_eq!(barrier.poll(&mut core), ReadPoll::Idle, "one request at a time");
     barrier.respond(ReadState { context: 99, index: 3 });
-    assert_eq!(barrier.release(10), None, "the answer to a request of an earlier run");
+    assert_eq!(barrier.release(10), None, "the response to a request of an earlier run");
     barrier.respond(ReadState { context: 100, index: 7 });
     assert_eq!(barrier.release(6), None, "not applied yet");
     assert_eq!(barrier.release(7), Some((7, vec!["a", "b"])));

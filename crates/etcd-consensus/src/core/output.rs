@@ -38,11 +38,11 @@ pub struct Persist {
     /// Whether the round must be synced.
     pub must_sync: bool,
     /// Messages to send once the round is durable. [`Core::persisted`](crate::Core::persisted) must be called
-    /// before an answer to them can arrive.
+    /// before a response to them can arrive.
     pub messages_after: Vec<raftpb::Message>,
 }
 
-/// An answer to a read index request.
+/// A response to a read index request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadState {
     /// The context that was passed to [`Core::read_index`](crate::Core::read_index).

@@ -15,7 +15,7 @@ pub(super) const MAX_HEARTBEAT_ROUNDS: usize = 8;
 pub(super) enum ReadRequest {
     /// A request of this member, with its context.
     Local(u64),
-    /// A request of another member. The answer must contain its entry.
+    /// A request of another member. The response must contain its entry.
     Remote {
         /// Id of the member.
         id: u64,

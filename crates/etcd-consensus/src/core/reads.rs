@@ -34,15 +34,15 @@ pub enum ReadIndexError {
 }
 
 impl Core {
-    /// Requests the index at which a read that begins now may be served. The answer is a [`ReadState`] in a
-    /// later output. It may never arrive, because the request or the answer can get lost.
+    /// Requests the index at which a read that begins now may be served. The response is a [`ReadState`] in a
+    /// later output. It may never arrive, because the request or the response can get lost.
     ///
     /// A leader answers after a heartbeat round that began after the request. All requests from before the
     /// round share it, and there is one round at a time. If a round takes longer than the time between two
     /// heartbeats, it counts as lost, and another one begins. No round is needed if the leader and the follower
     /// that asks are a quorum.
     ///
-    /// This member must never use the same `context` twice, not even after a restart: a late answer to the
+    /// This member must never use the same `context` twice, not even after a restart: a late response to the
     /// first request would count for the second.
     ///
     /// # Errors
@@ -178,7 +178,7 @@ impl Core {
     }
 }
 
-/// Returns the answer to the request of another member.
+/// Returns the response to the request of another member.
 fn respond(from: u64, to: u64, term: u64, index: u64, request: raftpb::Entry) -> raftpb::Message {
     let r#type = MessageType::MsgReadIndexResp.into();
     raftpb::Message { r#type, from, to, term, index, entries: vec![request], ..raftpb::Message::default() }

@@ -37,7 +37,7 @@ pub enum StepError {
     Malformed {
         /// The type of the message.
         kind: MessageType,
-        /// The mistake.
+        /// The error.
         what: &'static str,
     },
     /// The message assumes that this member has entries that it does not have: a log was lost.

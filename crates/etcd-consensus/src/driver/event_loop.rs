@@ -68,7 +68,7 @@ impl EventLoop {
                 park_timeout(next.saturating_duration_since(Instant::now()));
             }
         }
-        // Dropping the owner drops its queues, so that no caller waits for an answer.
+        // Dropping the owner drops its queues, so that no caller waits for a response.
         if let Some(mut owner) = self.lock().take() {
             owner.raft.finish();
         }

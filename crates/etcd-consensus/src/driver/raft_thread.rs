@@ -44,7 +44,7 @@ pub(crate) struct Queues {
     pub(crate) proposals: Receiver<Proposal>,
     pub(crate) inbound: Receiver<Inbound>,
     /// When the thread ends, the remaining items of these two queues must be dropped, because callers wait
-    /// for their answers. crossbeam's bounded channels would keep them.
+    /// for their responses. crossbeam's bounded channels would keep them.
     pub(crate) reads: Receiver<oneshot::Sender<u64>>,
     pub(crate) controls: mpsc::Receiver<Control>,
 }
@@ -142,7 +142,7 @@ impl<S: 'static> RaftThread<S> {
         let now = Instant::now();
         self.pace.begin_turn(now);
         self.tick(now);
-        // Handle messages after reports: an answer to a round's messages must not come before the report that
+        // Handle messages after reports: a response to a round's messages must not come before the report that
         // the round is durable.
         let inbound = self.take_inbound();
         self.serve_controls();

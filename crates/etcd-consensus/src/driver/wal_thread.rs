@@ -80,7 +80,7 @@ impl<L: Log, S: 'static> WalThread<L, S> {
             reach(Failpoint::RaftAfterSave);
         }
         self.shared.metrics.rounds.add(rounds.len() as u64);
-        // Report first, then send: no answer may reach the `raft` thread before it knows that the round is
+        // Report first, then send: no response may reach the `raft` thread before it knows that the round is
         // durable.
         self.shared.report_persisted(newest);
         let messages: Vec<_> = rounds.into_iter().flat_map(|persist| persist.messages_after).collect();

@@ -199,7 +199,7 @@ async fn finish(mut response: Response) -> Result<Reply, Failure> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(|error| Failure::Temporary(reason(&error)))? {
         if body.len() + chunk.len() > BODY_LIMIT {
-            return Err(bad(format!("its answer is longer than {BODY_LIMIT} bytes")));
+            return Err(bad(format!("its response is longer than {BODY_LIMIT} bytes")));
         }
         body.extend_from_slice(&chunk);
     }

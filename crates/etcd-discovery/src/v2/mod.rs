@@ -189,9 +189,10 @@ fn parse_reply(reply: &Reply) -> Result<Result<KeysResponse, KeysError>, Failure
     if reply.status.is_success() {
         return match serde_json::from_slice(&reply.body) {
             Ok(response) => Ok(Ok(response)),
-            Err(_) => {
-                Err(bad(format!("its answer is not JSON of the v2 keys API, but {:?}", excerpt(&reply.body))))
-            }
+            Err(_) => Err(bad(format!(
+                "its response is not JSON of the v2 keys API, but {:?}",
+                excerpt(&reply.body)
+            ))),
         };
     }
     match serde_json::from_slice(&reply.body) {

@@ -8,7 +8,7 @@ mod zones;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use etcd_dns::{DnsError, Found, Options, find_members};
+use etcd_dns::{DiscoveredCluster, DnsError, Options, find_members};
 use etcd_net::Resolver;
 use etcd_testkit::{DnsServer, Zone};
 
@@ -34,7 +34,7 @@ pub(crate) fn options(name: &str, advertised: &str) -> Options {
     options
 }
 
-pub(crate) async fn search(zone: &Zone, options: &Options) -> Result<Found, DnsError> {
+pub(crate) async fn search(zone: &Zone, options: &Options) -> Result<DiscoveredCluster, DnsError> {
     let server = DnsServer::start(zone).unwrap();
     let resolver = Resolver::at(&server.address().to_string()).await.unwrap();
     find_members(options, &resolver).await

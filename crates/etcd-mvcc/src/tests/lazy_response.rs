@@ -80,7 +80,7 @@ fn later_changes_do_not_affect_a_response() {
     let mut txn = fixture.begin();
     let compaction = txn.compact(5).unwrap();
     txn.commit().unwrap();
-    assert!(!compaction.wait(Duration::from_millis(100)), "it waits for the answer");
+    assert!(!compaction.wait(Duration::from_millis(100)), "it waits for the response");
     let seen = values(response.read(&mut Budget::unlimited()).unwrap());
     let expected: [&[&str]; 6] = [&["1", "1"], &["1"], &["1"], &["2", "3", "1"], &["3", "1"], &[]];
     assert_eq!(seen, expected);

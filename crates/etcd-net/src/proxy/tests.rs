@@ -84,10 +84,10 @@ async fn connect_sends_the_credentials_and_keeps_the_first_bytes_of_the_server()
     let refused = through(url, &[(request, b"HTTP/1.1 403 Forbidden\r\n\r\n")]).await;
     assert_eq!(
         refused.unwrap_err(),
-        r#"proxyconnect tcp p:1: the answer to CONNECT is "HTTP/1.1 403 Forbidden""#
+        r#"proxyconnect tcp p:1: the response to CONNECT is "HTTP/1.1 403 Forbidden""#
     );
     let endless = through(url, &[(request, &vec![b'x'; 20 << 10])]).await;
-    assert_eq!(endless.unwrap_err(), "proxyconnect tcp p:1: the answer to CONNECT is too long");
+    assert_eq!(endless.unwrap_err(), "proxyconnect tcp p:1: the response to CONNECT is too long");
 }
 
 /// RFC 1928 and RFC 1929.

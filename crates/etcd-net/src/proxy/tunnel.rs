@@ -18,14 +18,14 @@ use crate::dial::timed_out;
 /// The time limit for the proxy's answer. It includes the proxy's own lookup and connection.
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// The maximum size of the answer to CONNECT in bytes.
+/// The maximum size of the response to CONNECT in bytes.
 const MAX_HEAD: usize = 16 << 10;
 
 impl Proxy {
     /// Turns a connection to the proxy into one to `target`. The proxy resolves the name.
     ///
     /// # Errors
-    /// If the proxy refuses, or does not answer within 20 s. The error is a [`Proxy::failure`].
+    /// If the proxy refuses, or does not respond within 20 s. The error is a [`Proxy::failure`].
     pub async fn tunnel<S>(&self, stream: S, target: &Address) -> io::Result<S>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
@@ -55,11 +55,11 @@ impl Proxy {
         request.extend(b"\r\n");
         stream.write_all(&request).await?;
         stream.flush().await?;
-        // The server may speak first, so no byte after the answer must be read.
+        // The server may speak first, so no byte after the response must be read.
         let mut head = Vec::new();
         while !head.ends_with(b"\n\r\n") && !head.ends_with(b"\n\n") {
             if head.len() == MAX_HEAD {
-                return Err(io::Error::other("the answer to CONNECT is too long"));
+                return Err(io::Error::other("the response to CONNECT is too long"));
             }
             head.push(stream.read_u8().await?);
         }
@@ -69,7 +69,7 @@ impl Proxy {
             return Ok(stream);
         }
         let status: String = status.chars().take(100).collect();
-        Err(io::Error::other(format!("the answer to CONNECT is {status:?}")))
+        Err(io::Error::other(format!("the response to CONNECT is {status:?}")))
     }
 
     async fn socks<S>(&self, stream: S, target: &Address) -> io::Result<S>

@@ -37,7 +37,7 @@ pub(super) struct Config {
     pub(super) attempts: u32,
     /// Whether lookups begin with the servers in turn.
     pub(super) rotate: bool,
-    /// Whether the query for IPv6 waits for the answer for IPv4.
+    /// Whether the query for IPv6 waits for the response for IPv4.
     pub(super) single_request: bool,
     pub(super) only_tcp: bool,
 }

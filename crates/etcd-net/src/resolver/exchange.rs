@@ -73,7 +73,7 @@ async fn query(
     let mut answers =
         connect(config, server)?.lookup(Query::query(name.clone(), kind), DnsRequestOptions::default());
     match timeout(config.timeout, answers.next()).await {
-        // Aliases come before the records of their targets, in the same answer.
+        // Aliases come before the records of their targets, in the same response.
         Ok(Some(Ok(answer))) => {
             Ok(answer.answers.iter().filter(|record| record.record_type() == kind).cloned().collect())
         }
@@ -83,7 +83,7 @@ async fn query(
     }
 }
 
-/// Returns a client that uses UDP, and TCP if an answer is truncated.
+/// Returns a client that uses UDP, and TCP if a response is truncated.
 fn connect(config: &Config, server: SocketAddr) -> Result<NameServerPool<TokioRuntimeProvider>, NetError> {
     let mut name_server = if config.only_tcp {
         NameServerConfig::tcp(server.ip())

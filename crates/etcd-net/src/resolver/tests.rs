@@ -19,9 +19,9 @@ use crate::Address;
 #[derive(Clone, Copy)]
 enum Reply {
     Ip(&'static str),
-    /// This address for A, and no answer for AAAA.
+    /// This address for A, and no response for AAAA.
     OnlyA(&'static str),
-    /// An answer with another id, and then this address behind an alias.
+    /// A response with another id, and then this address behind an alias.
     ForgedThenAlias(&'static str),
     Names(&'static [&'static str]),
     Code(ResponseCode),

@@ -46,7 +46,7 @@ pub(super) struct Target {
 
 /// All feeds.
 #[derive(Clone)]
-pub(super) struct Feeds(Arc<Inner>);
+pub(super) struct WatchBroadcasts(Arc<Inner>);
 
 struct Inner {
     cluster: Arc<Cluster>,
@@ -58,7 +58,7 @@ struct Inner {
 /// The feeds of one target. Each feed and each watcher that is being created holds a reference.
 struct Group {
     target: Target,
-    feeds: Feeds,
+    feeds: WatchBroadcasts,
     /// The oldest one first.
     open: Mutex<Vec<Weak<WatchBroadcast>>>,
     /// Held while the first feed is being opened, so that other watchers can join it.
@@ -108,7 +108,7 @@ impl From<Status> for SubscribeError {
     }
 }
 
-impl Feeds {
+impl WatchBroadcasts {
     pub(super) fn new(cluster: Arc<Cluster>, namespace: Namespace, metrics: Metrics) -> Self {
         Self(Arc::new(Inner { cluster, namespace, metrics, groups: Mutex::default() }))
     }
@@ -224,7 +224,7 @@ fn request(request: RequestUnion) -> Bytes {
 }
 
 /// Sends the responses of a member to all watchers, until the watch ends.
-async fn run(mut responses: Messages<Incoming>, state: Arc<Mutex<State>>, feeds: Feeds) {
+async fn run(mut responses: Messages<Incoming>, state: Arc<Mutex<State>>, feeds: WatchBroadcasts) {
     loop {
         let response = match responses.next().await {
             Ok(Some(bytes)) => decode::<WatchResponse>(bytes).ok(),

@@ -29,7 +29,7 @@ use super::cache::Cache;
 use super::call::Call;
 use super::cluster::Cluster;
 use super::counted::OpenCall;
-use super::feeds::Feeds;
+use super::feeds::WatchBroadcasts;
 use super::frame::{Memory, encode, one, reply};
 use super::kv::Order;
 use super::lease::Renewals;
@@ -73,7 +73,7 @@ pub(super) struct Parts {
     pub(super) order: Order,
     pub(super) leasing: Option<Leasing>,
     pub(super) renewals: Renewals,
-    pub(super) feeds: Feeds,
+    pub(super) feeds: WatchBroadcasts,
     pub(super) registration: Registration,
     /// Cancelled when the proxy stops. This ends the streams that would otherwise run forever.
     pub(super) stopping: CancellationToken,
@@ -100,7 +100,7 @@ impl Proxy {
             order: Order::new(options.keeps_order),
             leasing: (!prefix.is_empty()).then(leasing),
             renewals: Renewals::default(),
-            feeds: Feeds::new(Arc::clone(&cluster), namespace.clone(), metrics.clone()),
+            feeds: WatchBroadcasts::new(Arc::clone(&cluster), namespace.clone(), metrics.clone()),
             registration: options.registration,
             stopping: CancellationToken::new(),
             cluster,

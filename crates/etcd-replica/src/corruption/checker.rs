@@ -28,7 +28,7 @@ impl Checker {
     /// Compares this member with its peers before it serves clients.
     ///
     /// # Errors
-    /// If a peer has different data. The text is one line for the operator. Peers that do not answer, or whose hash
+    /// If a peer has different data. The text is one line for the operator. Peers that do not respond, or whose hash
     /// cannot be compared, are skipped.
     pub(crate) async fn check_before_serving(&self) -> Result<(), String> {
         info!(member_id = %self.log.member_id, "starting initial corruption check");

@@ -27,7 +27,7 @@ fn describe(cluster: &Cluster, local: MemberId, peers: &[PeerStatus]) -> String 
     let mut text = format!("{} of {total} members reachable", total.saturating_sub(away.len()));
     for peer in away {
         let name = cluster.member(peer.id).map_or("", |member| member.name.as_str());
-        let reason = peer.last_error.as_ref().map_or("no answer yet", |error| error.reason.as_str());
+        let reason = peer.last_error.as_ref().map_or("no response yet", |error| error.reason.as_str());
         text += &format!("; {name} {}: {reason}", peer.urls.join(","));
     }
     text

@@ -7,7 +7,7 @@ use axum::extract::{DefaultBodyLimit, Path, State};
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use etcd_api::{Access, Accounts as _, Credentials, Error, KeyspaceHash, MembersError, Replica as _};
+use etcd_api::{Access, AuthService as _, Credentials, Error, KeyspaceHash, MembersError, Replica as _};
 use etcd_membership::{ChangeError, MemberId};
 use etcd_transport::{HASH_KV_PATH, HashKvHeader, HashKvReply, PROMOTE_PATH, PeerHashKvRequest};
 use http::{Extensions, HeaderMap, StatusCode};

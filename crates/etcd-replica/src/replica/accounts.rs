@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use etcd_api::{Access, AccountChange, Accounts, Caller, Error};
+use etcd_api::{Access, AccountChange, AuthService, Caller, Error};
 use etcd_apply::Request;
 use etcd_auth::{AuthStore, ROOT};
 use etcd_proto::authpb;
@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use crate::replica::ServerReplica;
 
 #[async_trait]
-impl Accounts for ServerReplica {
+impl AuthService for ServerReplica {
     async fn authorize(&self, caller: &Caller, access: Access) -> Result<(), Error> {
         self.0.auth.authorize(caller, access).await
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
-use etcd_api::{Accounts as _, Replica as _};
+use etcd_api::{AuthService as _, Replica as _};
 use etcd_apply::{ApplyError, Request, Response, V2Keys};
 use etcd_consensus::{Raft, Role};
 use etcd_membership::MemberId;

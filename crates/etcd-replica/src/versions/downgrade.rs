@@ -55,12 +55,12 @@ impl VersionManager {
         self.set_downgrade(None).await
     }
 
-    /// Raises the cluster version to the highest one that all members support. If a member does not answer, the
+    /// Raises the cluster version to the highest one that all members support. If a member does not respond, the
     /// version does not change.
     async fn raise_cluster_version(&self) -> Result<(), Error> {
         let cluster = self.log.cluster.get();
         let Some(members) = self.of_all(&cluster).await else {
-            warn!("the cluster version cannot rise: a member does not answer");
+            warn!("the cluster version cannot rise: a member does not respond");
             return Ok(());
         };
         let highest = members.into_iter().map(|member| member.own.cluster()).min();

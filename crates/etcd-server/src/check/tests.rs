@@ -41,7 +41,7 @@ async fn a_good_file_has_no_mistake() {
     assert!(line.ends_with("/etcd.yml  150"), "{line}");
 }
 
-/// Frequent mistakes of operators, with the error text of a start.
+/// Frequent errors of operators, with the error text of a start.
 #[tokio::test]
 async fn every_mistake_in_a_file_is_found() {
     for (lines, expected) in [

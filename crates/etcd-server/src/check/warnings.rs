@@ -1,4 +1,4 @@
-//! Warnings about valid configurations that are often a mistake.
+//! Warnings about valid configurations that are often an error.
 
 use std::net::IpAddr;
 use std::time::Duration;

@@ -25,9 +25,9 @@ fn error_responses_are_recognized() {
 
 #[test]
 fn a_message_to_the_wrong_member_does_not_mean_removal() {
-    // etcd 3.6 and later answer like this if the peer now has another id. This member is not removed.
+    // etcd 3.6 and later response like this if the peer now has another id. This member is not removed.
     let said = r#"{"message":"cannot process message to mismatch member"}"#;
-    let error = check(403, said, &format!("unexpected answer 403 Forbidden: {said}"));
+    let error = check(403, said, &format!("unexpected response 403 Forbidden: {said}"));
     assert!(matches!(error, ExchangeError::Status { .. }));
 }
 

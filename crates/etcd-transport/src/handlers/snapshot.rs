@@ -16,7 +16,7 @@ use tracing::{info, warn};
 use super::incoming::Incoming;
 use super::{Port, Refused, TOO_MANY_MESSAGES, address, no_content, refused, sender};
 use crate::metrics::SnapshotMetrics;
-use crate::pace::Paced;
+use crate::pace::RateLimited;
 use crate::{background, blocking};
 
 /// The maximum size of the message before the database.
@@ -107,7 +107,7 @@ async fn store(
     let node = Arc::clone(&port.inner.shared.node);
     let limit = port.inner.shared.options.snapshot_rate_limit;
     let storing = background::start("snapshot-receive", move || {
-        let stored = node.store_snapshot(&message, &mut Paced::new(reader, |_| Vec::new(), limit));
+        let stored = node.store_snapshot(&message, &mut RateLimited::new(reader, |_| Vec::new(), limit));
         stored.map(|bytes| (message, bytes))
     });
     let mut chunk = Some(Ok(first));

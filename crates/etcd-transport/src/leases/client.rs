@@ -58,7 +58,7 @@ pub enum LeaseRequestError {
     /// The URL is invalid.
     #[error(transparent)]
     Url(UrlError),
-    /// The member cannot answer.
+    /// The member cannot respond.
     #[error(transparent)]
     Refused(LeaderLeaseError),
     /// There was no valid response.
@@ -256,7 +256,7 @@ fn error_from_response(status: StatusCode, said: &[u8]) -> LeaseRequestError {
         _ if said == LeaderLeaseError::NotPrimary.to_string() => LeaderLeaseError::NotPrimary,
         _ => {
             let said: String = said.chars().take(200).collect();
-            return LeaseRequestError::Failed(format!("unexpected answer {status}: {said}"));
+            return LeaseRequestError::Failed(format!("unexpected response {status}: {said}"));
         }
     };
     LeaseRequestError::Refused(error)

@@ -9,7 +9,7 @@ fn no_writes(_seen: &mut u64) -> Vec<Duration> {
 }
 
 /// Checks steps of one megabyte: the time at which each ends, and the pause after it, in milliseconds.
-fn check(mut paced: Paced<()>, steps: &[(u64, f64)]) {
+fn check(mut paced: RateLimited<()>, steps: &[(u64, f64)]) {
     let start = paced.step.1;
     for &(at, expected) in steps {
         paced.step.0 = MB;
@@ -20,11 +20,11 @@ fn check(mut paced: Paced<()>, steps: &[(u64, f64)]) {
 
 #[test]
 fn only_transfers_above_their_limit_pause() {
-    check(Paced::new((), no_writes, None), &[(0, 0.0), (0, 0.0), (30, 0.0), (30, 0.0)]);
+    check(RateLimited::new((), no_writes, None), &[(0, 0.0), (0, 0.0), (30, 0.0), (30, 0.0)]);
     // A megabyte takes 10 ms. After a long stall, only the slack is made up for.
     let limit = NonZeroU64::new(100 * MB as u64);
     check(
-        Paced::new((), no_writes, limit),
+        RateLimited::new((), no_writes, limit),
         &[(0, 10.0), (14, 6.0), (31, 0.0), (31, 9.0), (900, 0.0), (900, 8.0)],
     );
 }
@@ -36,15 +36,15 @@ fn a_delayed_write_halves_the_rate() {
         vec![Duration::from_millis(if *seen == 2 { 50 } else { 1 })]
     };
     // The first interval has 100 MB/s.
-    check(Paced::new((), second_is_slow, None), &[(10, 0.0), (20, 8.0), (30, 18.0)]);
+    check(RateLimited::new((), second_is_slow, None), &[(10, 0.0), (20, 8.0), (30, 18.0)]);
 }
 
 #[test]
 fn all_bytes_pass() {
-    let mut writer = Paced::new(Vec::new(), no_writes, None);
+    let mut writer = RateLimited::new(Vec::new(), no_writes, None);
     writer.write_all(&vec![7; STEP + 5]).unwrap();
     let written = writer.into_inner();
     let mut read = Vec::new();
-    Paced::new(written.as_slice(), no_writes, None).read_to_end(&mut read).unwrap();
+    RateLimited::new(written.as_slice(), no_writes, None).read_to_end(&mut read).unwrap();
     assert_eq!(read, vec![7; STEP + 5]);
 }

@@ -23,7 +23,7 @@ use crate::exchange::{Exchange, ExchangeError, request};
 use crate::metrics::SnapshotMetrics;
 use crate::net::Connector;
 use crate::node::{SnapshotFormat, SnapshotSource};
-use crate::pace::Paced;
+use crate::pace::RateLimited;
 use crate::url::PeerUrl;
 
 /// The result of one snapshot. Dropping it reports a failure, unless `ok` is set. This includes a task that
@@ -118,7 +118,7 @@ async fn transfer(
     let (writer, body, progress) = blocking::body(framed(message));
     let (node, limit) = (Arc::clone(&peer.shared.node), options.snapshot_rate_limit);
     let writing = background::start("snapshot-send", move || {
-        let mut paced = Paced::new(writer, move |seen| node.write_latencies(seen), limit);
+        let mut paced = RateLimited::new(writer, move |seen| node.write_latencies(seen), limit);
         source.write_to(&mut paced)?;
         paced.into_inner().finish()
     });

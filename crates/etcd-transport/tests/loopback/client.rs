@@ -111,5 +111,5 @@ async fn an_unreachable_or_silent_member_is_an_error() {
     assert!(tls.to_string().contains("needs TLS"), "{tls}");
     let url = answering(Vec::new()).await;
     let silent = client.fetch_version(&url, Duration::from_millis(100)).await.unwrap_err();
-    assert!(silent.to_string().contains("did not answer in time"), "{silent}");
+    assert!(silent.to_string().contains("did not respond in time"), "{silent}");
 }

@@ -148,7 +148,7 @@ async fn without_streams_messages_are_separate_requests_and_an_unknown_sender_is
     a.transport.send((0..20).map(|index| append(1, 2, index, "x")).collect());
     b.node.until("20 messages", |notes| (notes.messages.len() == 20).then_some(())).await;
     b.transport.send(vec![heartbeat(2, 1, 7)]);
-    let got = a.node.until("the answer", |notes| notes.messages.first().cloned()).await;
+    let got = a.node.until("the response", |notes| notes.messages.first().cloned()).await;
     assert_eq!(got, heartbeat(2, 1, 7));
     assert!(b.transport.peer_status().is_empty(), "an unknown sender is not a peer");
     a.stop().await;

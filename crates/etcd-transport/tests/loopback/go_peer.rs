@@ -227,7 +227,7 @@ async fn a_go_follower_reads_our_streams() {
     };
     tokio::select! {
         () = first => {}
-        () = two.ours.node.until("the first answer", taken(3)) => {}
+        () = two.ours.node.until("the first response", taken(3)) => {}
     }
     two.ours.connected_to(two.go_id).await;
     // The second and third messages continue the previous one, so they use form 1 of the stream format. The
@@ -238,7 +238,7 @@ async fn a_go_follower_reads_our_streams() {
         append(100, 5, vec![entry(6, 100_000), entry(7, 9000), entry(8, 1)]),
         append(100, 8, vec![]),
     ]);
-    two.ours.node.until("the last answer", taken(8)).await;
+    two.ours.node.until("the last response", taken(8)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

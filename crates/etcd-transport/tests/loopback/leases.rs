@@ -120,10 +120,10 @@ async fn an_unreachable_member_or_a_follower_is_an_error() {
     assert!(matches!(client.renew("127.0.0.1", 7, PATIENCE).await, Err(LeaseRequestError::Url(_))));
     let (_port, url) = silent().await;
     let error = client.renew(&url, 7, Duration::from_millis(100)).await.unwrap_err();
-    assert_eq!(error.to_string(), "the peer did not answer in time");
+    assert_eq!(error.to_string(), "the peer did not respond in time");
     // A peer port without these routes.
     let error = client.renew(&member.url(), 7, PATIENCE).await.unwrap_err();
-    assert_eq!(error.to_string(), "unexpected answer 404 Not Found: 404 page not found");
+    assert_eq!(error.to_string(), "unexpected response 404 Not Found: 404 page not found");
     member.stop().await;
 }
 

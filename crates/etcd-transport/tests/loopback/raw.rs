@@ -79,7 +79,7 @@ pub(crate) async fn ask(
     body: &[u8],
 ) -> (u16, String, String) {
     let response = Raw::open(address, &request(line, headers, body)).await.rest().await;
-    let (head, body) = response.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no answer: {response:?}"));
+    let (head, body) = response.split_once("\r\n\r\n").unwrap_or_else(|| panic!("no response: {response:?}"));
     let status = head.split(' ').nth(1).unwrap().parse().unwrap();
     (status, head.to_lowercase(), body.to_owned())
 }

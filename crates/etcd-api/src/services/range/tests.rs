@@ -97,7 +97,7 @@ fn one_message_is_what_an_encoder_makes_of_it() {
         assert!(found[0] == expected(&pairs, limit).encode_to_vec(), "{count} x {size}, limit {limit}");
         assert!(taken.parts.iter().all(|part| part.len() < CHUNK_BYTES + size + 1000));
         if count * size <= 50_000 {
-            assert_eq!(taken.parts.len(), 1, "a short answer is sent at once");
+            assert_eq!(taken.parts.len(), 1, "a short response is sent at once");
         }
     }
 }

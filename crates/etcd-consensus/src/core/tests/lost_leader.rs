@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Returns a cluster whose leader, member 1, does not answer any more.
+/// Returns a cluster whose leader, member 1, does not respond any more.
 fn without_leader(members: u64) -> Net {
     let mut net = Net::new(members);
     net.elect(1);

@@ -205,7 +205,7 @@ fn rule_a_leadership_transfer_waits_until_it_is_possible() {
     net.elect(1);
     let term = net.core(1).status().leadership.term;
     let request = message(MessageType::MsgTimeoutNow, 1, 2, term);
-    // When the request arrives, the answer to this heartbeat is not sent yet.
+    // When the request arrives, the response to this heartbeat is not sent yet.
     net.core(2).step(message(MessageType::MsgHeartbeat, 1, 2, term)).unwrap();
     net.core(2).step(request.clone()).unwrap();
     assert_eq!(net.core(2).status().leadership.role, Role::Follower);

@@ -17,7 +17,7 @@ use tracing::debug;
 use super::progress::Progress;
 use super::{NO_ID, Output};
 use crate::grpc::call::has_credentials;
-use crate::grpc::feeds::{Feeds, SubscribeError, Subscription, Target};
+use crate::grpc::feeds::{SubscribeError, Subscription, Target, WatchBroadcasts};
 use crate::grpc::frame::encode;
 use crate::grpc::metrics::name;
 
@@ -43,7 +43,7 @@ pub(super) struct Watcher {
     pub(super) next: i64,
     pub(super) target: Target,
     pub(super) options: WatchCreateRequest,
-    pub(super) feeds: Feeds,
+    pub(super) feeds: WatchBroadcasts,
     pub(super) headers: HeaderMap,
     pub(super) output: Output,
     pub(super) progress: Progress,
@@ -179,7 +179,7 @@ fn split(events: Vec<Event>) -> Vec<Vec<Event>> {
 /// # Errors
 /// The outer error ends the stream. The inner one is the response for a refused watcher.
 pub(super) async fn subscribe(
-    feeds: &Feeds,
+    feeds: &WatchBroadcasts,
     target: &Target,
     start: i64,
     headers: &HeaderMap,

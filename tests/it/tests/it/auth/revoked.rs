@@ -100,5 +100,5 @@ fn a_v2_wait_ends_when_authentication_is_enabled() {
     runtime().block_on(set_up(&url));
     let mut rest = String::new();
     response.read_to_string(&mut rest).unwrap();
-    assert!(!rest.contains("0\r\n\r\n"), "the answer is cut off, not complete: {rest:?}");
+    assert!(!rest.contains("0\r\n\r\n"), "the response is cut off, not complete: {rest:?}");
 }

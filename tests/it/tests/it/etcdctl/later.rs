@@ -40,7 +40,7 @@ pub(super) fn is_equal(how: How, line: &str, ours: &Reply, theirs: &Reply) -> bo
     }
 }
 
-/// The words of an answer as both versions write them, without ids.
+/// The words of a response as both versions write them, without ids.
 fn words(response: &Reply) -> Vec<String> {
     let mut text = format!("{}{}", response.stdout, response.stderr);
     for (old, new) in [

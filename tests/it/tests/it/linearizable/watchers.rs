@@ -29,7 +29,7 @@ use crate::load::wait_for_more;
 const CLIENTS: usize = 3;
 /// The time between two progress requests, and the pause after a member has failed.
 const TICK: Duration = Duration::from_millis(40);
-/// The time after which a client leaves a member that does not answer.
+/// The time after which a client leaves a member that does not respond.
 const PATIENCE: Duration = Duration::from_secs(2);
 /// The id in a progress notification for the whole stream.
 const ALL: i64 = -1;

@@ -81,7 +81,10 @@ fn transactions_with_too_large_responses_are_rejected() {
         for request in [flat, txn(many("own").chain([put("never")]))] {
             let refused = client.txn(request).await.unwrap_err();
             assert_eq!(refused.code(), Code::ResourceExhausted);
-            assert_eq!(refused.message(), "etcdserver: the answer is larger than 64 MiB, read less at once");
+            assert_eq!(
+                refused.message(),
+                "etcdserver: the response is larger than 64 MiB, read less at once"
+            );
         }
         assert!(!client.has("never").await);
         // A smaller transaction succeeds.

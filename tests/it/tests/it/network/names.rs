@@ -22,7 +22,7 @@ fn a_silent_name_server_and_a_dead_address_are_skipped() {
         "resolv.conf",
         "nameserver 127.0.0.52\nnameserver 127.0.0.53\nsearch my_net.test\noptions timeout:20\n",
     );
-    // Packets for 10.9.0.1 go to an interface that does not have this address, and get no answer.
+    // Packets for 10.9.0.1 go to an interface that does not have this address, and get no response.
     host.run("ip link add name void0 type veth peer name void1; ip link set void0 up arp off; ip link set void1 up");
     host.run("ip addr add 10.9.0.254/24 dev void0; ip addr add 10.1.0.1/32 dev lo");
     let zone = Zone::new("my_net.test").address("kv_0.my_net.test", Ipv4Addr::new(10, 9, 0, 1));

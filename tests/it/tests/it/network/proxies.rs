@@ -90,7 +90,7 @@ fn members_with_tls_and_grpc_clients_use_tunnels_of_https_proxy() {
     assert_eq!(requests.count("CONNECT 10."), 0);
 }
 
-/// etcd 3.7.1 takes the status 403 for the answer of a member, and stops as if it had been removed.
+/// etcd 3.7.1 takes the status 403 for the response of a member, and stops as if it had been removed.
 #[test]
 fn a_proxy_that_denies_requests_does_not_stop_a_member() {
     let Some(host) = Host::enter() else { return };

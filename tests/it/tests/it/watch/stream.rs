@@ -75,7 +75,7 @@ impl Stream {
         self.outcome().await.unwrap()
     }
 
-    /// Creates a watcher. The next response must be the answer.
+    /// Creates a watcher. The next response must be the response.
     pub(super) async fn created(&mut self, create: WatchCreateRequest) -> WatchResponse {
         self.create(create).await;
         let response = self.next().await;

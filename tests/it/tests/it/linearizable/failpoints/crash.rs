@@ -103,7 +103,7 @@ fn provoke(load: &mut Load, case: &Case, victim: usize) {
     }
 }
 
-/// Returns the revision of a member; `None` if it does not answer.
+/// Returns the revision of a member; `None` if it does not respond.
 fn revision(load: &Load, url: &str) -> Option<i64> {
     let range = RangeRequest { key: "key0".into(), serializable: true, ..RangeRequest::default() };
     let response = load.runtime.block_on(async { KvClient::new(connect(url)).range(range).await });

@@ -16,7 +16,7 @@ use etcd_proto::etcdserverpb::{
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 
-/// Timeout of a request. A member that has just ended does not answer.
+/// Timeout of a request. A member that has just ended does not respond.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -102,7 +102,7 @@ async fn watch(channel: Channel, start_revision: i64) -> Result<(), Status> {
     let requests = requests.map(|request| WatchRequest { request_union: Some(request) });
     let requests = futures_util::StreamExt::chain(tokio_stream::iter(requests), tokio_stream::pending());
     let mut responses = WatchClient::new(channel).watch(requests).await?.into_inner();
-    // The last answer is the progress, after the events.
+    // The last response is the progress, after the events.
     while responses.message().await?.is_some_and(|response| response.created || !response.events.is_empty()) {
     }
     Ok(())
