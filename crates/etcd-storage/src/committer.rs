@@ -55,7 +55,7 @@ fn commit(shared: &Shared) {
     shared.done.notify_all();
     let started = Instant::now();
     // A panic in the database must not leave other threads waiting for this one.
-    let result = catch_unwind(AssertUnwindSafe(|| disk.commit(&buffer, consistent_index)));
+    let result = catch_unwind(AssertUnwindSafe(|| disk.commit(&buffer, consistent_index, &shared.times)));
     match result {
         Ok(Ok(view)) => {
             if let Some(journal) = shared.journal.lock().as_mut() {
@@ -63,7 +63,6 @@ fn commit(shared: &Shared) {
             }
             thaw(shared, view);
             shared.durable.store(consistent_index, Ordering::Release);
-            shared.times.observe(started.elapsed());
             shared.measure(disk);
             debug!(
                 consistent_index,

@@ -4,8 +4,10 @@ use std::fs::File;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Instant;
 
 use etcd_failpoints::{Failpoint, reach, try_reach};
+use etcd_metrics::Histogram;
 use redb::{Database, ReadableTable as _};
 
 use crate::buffer::{Buffer, Overlay};
@@ -58,7 +60,14 @@ impl Disk {
     }
 
     /// Writes `buffer` and `consistent_index` in one transaction, and removes the segments that are dead after it.
-    pub(crate) fn commit(&mut self, buffer: &Buffer, consistent_index: u64) -> Result<View, redb::Error> {
+    ///
+    /// As in etcd, `times` gets the time after the rows are inserted. So it measures the disk, and not the compression.
+    pub(crate) fn commit(
+        &mut self,
+        buffer: &Buffer,
+        consistent_index: u64,
+        times: &Histogram,
+    ) -> Result<View, redb::Error> {
         let transaction = database::begin(&self.database)?;
         for bucket in Bucket::ALL {
             let overlay = buffer.overlay(bucket);
@@ -67,11 +76,13 @@ impl Disk {
                 write_overlay(&mut rows, bucket, overlay, &mut self.encoder)?;
             }
         }
+        let started = Instant::now();
         reach(Failpoint::CommitBeforePreCommitHook);
         let dead = self.encoder.finish(&transaction, consistent_index)?;
         reach(Failpoint::CommitAfterPreCommitHook);
         try_reach(Failpoint::BeforeCommit)?;
         transaction.commit()?;
+        times.observe(started.elapsed());
         reach(Failpoint::AfterCommit);
         dead.into_iter().for_each(|id| self.directory().remove(id));
         View::open(self)

@@ -88,7 +88,7 @@ fn slow_members_are_named() {
     if !has_failpoints() {
         return;
     }
-    let mut cluster = start(cluster(3));
+    let mut cluster = start(cluster(3).argument("--backend-batch-interval=100ms"));
     cluster.wait_for_names();
     let leader = cluster.wait_for_leader().unwrap();
     let slow = (leader + 1) % 3;
