@@ -6,6 +6,7 @@ use std::time::Instant;
 use etcd_api::SnapshotSource;
 use etcd_snapshot::{BoltFile, CopyError};
 use etcd_storage::Snapshot;
+use etcd_telemetry::with_causes;
 
 /// A backup in the format of Go's etcd.
 pub(crate) struct Backup {
@@ -34,7 +35,7 @@ impl SnapshotSource for Backup {
 
     fn write_to(&self, out: &mut dyn io::Write) -> io::Result<()> {
         let started = Instant::now();
-        self.planned.write_to(out).map_err(io::Error::other)?;
+        self.planned.write_to(out).map_err(|error| io::Error::other(with_causes(&error)))?;
         self.snapshot.note_sent(started.elapsed());
         Ok(())
     }

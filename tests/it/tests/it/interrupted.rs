@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use etcd_it::{Ctl, etcdutl, is_go_3_4, runtime};
 use etcd_testkit::Signal;
 
-use crate::load::put_many;
+use crate::load::connect;
 use crate::single_member::SingleMember;
 
 /// The tool is killed when it starts, and after each quarter of the data.
@@ -31,9 +31,14 @@ fn hash(database: &Path) -> String {
 /// Runs the tool, and kills it when the new `database` has this size on the disk, unless the tool ends before.
 /// Returns whether it has left an unfinished database.
 fn kill_at(arguments: &[&str], database: &Path, bytes: u64) -> bool {
+    let size = || {
+        let segments = fs::read_dir(etcd_storage::values_directory(database)).into_iter().flatten().flatten();
+        let files = segments.map(|entry| entry.path()).chain([database.to_owned()]);
+        files.filter_map(|path| Some(path.metadata().ok()?.blocks() * 512)).sum::<u64>()
+    };
+    let target = size() + bytes;
     let mut tool = utl(arguments).spawn().unwrap();
-    let size = || fs::metadata(database).map_or(0, |file| file.blocks() * 512);
-    while size() < bytes && tool.try_wait().unwrap().is_none() {
+    while size() < target && tool.try_wait().unwrap().is_none() {
         std::thread::yield_now();
     }
     let _ended = tool.kill();
@@ -73,7 +78,15 @@ fn a_conversion_or_a_restore_can_be_killed_at_any_time() {
     let lone = SingleMember::new();
     let server = lone.start();
     let Some(ctl) = Ctl::new(&[lone.spec.client_url()]) else { return };
-    put_many(&runtime(), &[lone.spec.client_url()], "k", 1000, 8000);
+    runtime().block_on(async {
+        let mut client = connect(&lone.spec.client_url()).await;
+        for number in 0..200 {
+            // The values must not shrink, or there would be no time to kill the tool.
+            let mut value = vec![0; 40_000];
+            rand::fill(value.as_mut_slice());
+            client.put(format!("k/{number}"), value, None).await.unwrap();
+        }
+    });
     let backup = lone.scratch.text("backup.db");
     let _saved = ctl.ok(&["snapshot", "save", &backup]);
     server.signal(Signal::TERM);
@@ -112,5 +125,5 @@ fn a_conversion_or_a_restore_can_be_killed_at_any_time() {
         "these were killed while they wrote a database"
     );
     let _server = lone.start();
-    assert_eq!(ctl.ok(&["get", "k/7", "--print-value-only"]).trim_end().len(), 8000);
+    assert_eq!(ctl.output(&["get", "k/7", "--print-value-only"], "").stdout.len(), 40_001);
 }

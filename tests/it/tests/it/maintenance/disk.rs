@@ -88,7 +88,7 @@ fn a_corrupt_value_is_neither_served_nor_saved() {
     assert_eq!(ctl.ok(&["del", "large"]), "1\n");
     runtime().block_on(check_watchers(&member.spec.client_url(), &want));
     let backup = member.scratch.join("backup");
-    let error = ctl.error(&["snapshot", "save", backup.to_str().unwrap()]);
+    let error = ctl.run(&["snapshot", "save", backup.to_str().unwrap()]).stderr;
     assert!(error.contains(&want) && !backup.exists(), "{error}");
 }
 
