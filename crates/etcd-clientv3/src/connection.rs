@@ -91,7 +91,7 @@ async fn handshake(stream: Stream, settings: &Settings) -> Result<SendRequest<Bo
 
 /// Returns whether an endpoint uses TLS. Its scheme decides before the settings.
 pub(crate) fn uses_tls(endpoint: &Endpoint, settings: &Settings) -> bool {
-    endpoint.tls().unwrap_or(settings.tls.is_some())
+    endpoint.tls().unwrap_or_else(|| settings.tls.is_some())
 }
 
 /// Opens a plain or TLS connection for `protocol`.

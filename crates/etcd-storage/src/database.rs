@@ -103,7 +103,8 @@ pub(crate) fn with_file(path: &Path, file: &File, options: &Options) -> Result<D
 /// Creates all tables of a new database.
 pub(crate) fn create_tables(transaction: &WriteTransaction) -> Result<(), redb::Error> {
     transaction.open_table(META)?.insert("format", FORMAT)?;
-    Bucket::ALL.into_iter().try_for_each(|bucket| Ok(drop(transaction.open_table(table(bucket))?)))
+    Bucket::ALL.into_iter().try_for_each(|bucket| transaction.open_table(table(bucket)).map(drop))?;
+    Ok(())
 }
 
 /// Begins a transaction that is synced when it commits. After a crash, the file needs no long repair.

@@ -58,7 +58,7 @@ pub(super) async fn measure(bench: &mut Bench<'_>, side: usize, leader: &Members
         wait_until_serving(&spec, learner.id().pid, &launch.log, Some(revision)).await?;
         anyhow::Ok(begun.elapsed().as_secs_f64())
     };
-    let (during, seconds) = write_while(&client, PROBE_RATE, serves).await?;
+    let (during, seconds) = Box::pin(write_while(&client, PROBE_RATE, serves)).await?;
     let seconds = seconds?;
     let snapshots = Probe::of(&spec).metrics()?.sum("etcd_network_snapshot_receive_success");
     ensure!(snapshots >= 1.0, "the learner was caught up without a snapshot");

@@ -32,7 +32,7 @@ fn a_start_defragments_a_database_with_much_free_space() {
     }
     let flags = ["--bootstrap-defrag-threshold-megabytes=4", "--backend-compression=false"];
     let mut cluster = start(flags.into_iter().fold(cluster(1), |builder, flag| builder.argument(flag)));
-    fill_and_compact(&mut cluster);
+    fill_and_compact(&cluster);
     cluster.stop(0).unwrap();
     cluster.start(0).unwrap();
     cluster.wait_for_health(0).unwrap();

@@ -20,7 +20,7 @@ const COUNTED_SIZE: &str = "etcd_mvcc_db_total_size_in_bytes";
 
 /// Writes 16 MB to a single member that does not compress them, and waits until they are on its disk. Then deletes all
 /// but a tenth, which is spread over all segments, and compacts.
-pub(super) fn fill_and_compact(cluster: &mut TestCluster) {
+pub(super) fn fill_and_compact(cluster: &TestCluster) {
     let (runtime, urls) = (runtime(), cluster.client_urls());
     for _ in 0..10 {
         put_many(&runtime, &urls, "old", 360, 4096);
@@ -41,7 +41,7 @@ fn space_returns_by_itself_after_a_compaction() {
         return;
     }
     let mut cluster = start(cluster(1).argument("--backend-compression=false"));
-    fill_and_compact(&mut cluster);
+    fill_and_compact(&cluster);
     assert!(cluster.metric(0, COUNTED_SIZE) < 3e6, "the size for the quota falls at once");
     let before = cluster.equal_hashes(&runtime());
     cluster.wait_for_metric(0, DISK_SIZE, |size| size < 4e6);
