@@ -90,7 +90,7 @@ impl StateMachine for ReplicatedMachine {
     }
 
     fn request_durability(&self) {
-        self.storage.commit_soon();
+        self.storage.start_commit();
     }
 
     fn snapshot_for(&mut self, to: u64) -> Result<(SnapshotMetadata, PinnedState), Stop> {

@@ -20,9 +20,6 @@ use crate::{
     WriteError, committer, files, values_directory,
 };
 
-/// The delay of [`Storage::commit_soon`]. It limits the rate of such commits.
-const SOON: Duration = Duration::from_millis(100);
-
 /// An open database. Clones are handles of the same one.
 ///
 /// When the last handle is dropped, the committer stops and the file is released. Changes that were not
@@ -97,9 +94,9 @@ impl Storage {
         Ok(self.durable_index())
     }
 
-    /// Starts the next commit within 100 ms, and does not wait for it.
-    pub fn commit_soon(&self) {
-        self.shared().schedule(SOON);
+    /// Starts a commit, and does not wait for it.
+    pub fn start_commit(&self) {
+        self.shared().schedule(Duration::ZERO);
     }
 
     /// Returns the index of the newest durable batch. All earlier batches are durable, too.

@@ -71,7 +71,9 @@ impl<M: StateMachine> ApplyThread<M> {
         let Some(last) = entries.last() else { return Ok(()) };
         self.context.committed = committed;
         self.machine.apply(entries, &self.context)?;
-        self.checkpoints.applied(last.index, last.term, data_bytes(entries), &self.context.conf_state());
+        if self.checkpoints.applied(last.index, last.term, data_bytes(entries), &self.context.conf_state()) {
+            self.machine.request_durability();
+        }
         self.shared.report_applied(last.index);
         Ok(())
     }
@@ -98,9 +100,6 @@ impl<M: StateMachine> ApplyThread<M> {
     fn checkpoint(&mut self) {
         if let Some(position) = self.checkpoints.take_durable(self.machine.durable_index()) {
             self.tell(Control::Checkpoint(position));
-        }
-        if self.checkpoints.is_waiting() {
-            self.machine.request_durability();
         }
     }
 

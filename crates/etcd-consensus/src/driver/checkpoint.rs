@@ -31,12 +31,18 @@ impl Checkpoints {
         Self { max_entries, max_bytes, last: applied, bytes, pending: VecDeque::new() }
     }
 
-    /// Records that entries of `bytes` bytes up to `index` were applied.
-    pub(crate) fn applied(&mut self, index: u64, term: u64, bytes: u64, conf_state: &raftpb::ConfState) {
+    /// Records that entries of `bytes` bytes up to `index` were applied. Returns whether this is a new position.
+    pub(crate) fn applied(
+        &mut self,
+        index: u64,
+        term: u64,
+        bytes: u64,
+        conf_state: &raftpb::ConfState,
+    ) -> bool {
         self.bytes += bytes;
         let is_due = index >= self.last.saturating_add(self.max_entries) || self.bytes >= self.max_bytes;
         if !is_due || self.pending.len() >= MAX_PENDING {
-            return;
+            return false;
         }
         (self.last, self.bytes) = (index, 0);
         self.pending.push_back(raftpb::SnapshotMetadata {
@@ -44,6 +50,7 @@ impl Checkpoints {
             index,
             term,
         });
+        true
     }
 
     /// Starts again after a snapshot was installed, which has its own mark.

@@ -28,8 +28,8 @@ pub trait StateMachine: Send + 'static {
     /// Returns the index up to which the state is durable. Called often, so it must be fast.
     fn durable_index(&self) -> u64;
 
-    /// Called while a snapshot mark waits for [`Self::durable_index`]. Must not block. A state machine that makes its
-    /// changes durable rarely should do so soon.
+    /// Called when a snapshot mark begins to wait for [`Self::durable_index`]. Must not block. A state machine that makes its
+    /// changes durable rarely should do so now.
     fn request_durability(&self) {}
 
     /// Returns the current state, for member `to`. The metadata must be that of the last applied entry.

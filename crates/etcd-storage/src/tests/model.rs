@@ -234,7 +234,7 @@ fn commits_start_after_the_interval_at_the_limit_and_on_request() {
     storage.write(batch).unwrap();
     wait_for(&storage, 9);
     storage.write(Batch::new(10)).unwrap();
-    storage.commit_soon();
+    storage.start_commit();
     wait_for(&storage, 10);
 }
 

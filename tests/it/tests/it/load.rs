@@ -119,6 +119,10 @@ pub(crate) fn wait_for_snapshot(cluster: &mut TestCluster, away: usize, write: i
         cluster.stop(away).unwrap();
         cluster.wait_for_leader().unwrap();
         write(cluster);
+        for member in (0..cluster.members().len()).filter(|member| cluster.member(*member).pid().is_some()) {
+            let applied = cluster.metric(member, "etcd_server_proposals_applied_total");
+            cluster.wait_for_metric(member, "etcd_disk_backend_durable_index", |durable| durable >= applied);
+        }
         cluster.start(away).unwrap();
         cluster.wait_for_health(away).unwrap();
     }

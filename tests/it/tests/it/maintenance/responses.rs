@@ -95,8 +95,8 @@ fn transactions_with_too_large_responses_are_rejected() {
         assert_eq!(applied.code(), Code::ResourceExhausted);
         assert_eq!(
             applied.message(),
-            "etcdserver: the request was applied, but there is no answer: the answer is larger than 64 MiB, \
-             read less at once"
+            "etcdserver: the request was applied, but there is no response: the response is larger than \
+             64 MiB, read less at once"
         );
         assert!(client.has("new").await);
     });
