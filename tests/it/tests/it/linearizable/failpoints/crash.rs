@@ -21,8 +21,9 @@ const MISSED: usize = 60;
 pub(super) fn crash(load: &mut Load, case: &Case) -> usize {
     let begun = Instant::now();
     let mut victim = choose(load, case.role);
-    set(&load.cluster, victim, case.place);
     wait_until(&format!("a member to end at {}", case.place), DEADLINE, || {
+        // Each time, because a busy member may not have got the previous request.
+        set(&load.cluster, victim, case.place);
         provoke(load, case, victim);
         if load.cluster.has_ended(victim) {
             return Ok(());
