@@ -1,4 +1,4 @@
-//! What a member shows without gRPC: its pages and its certificate.
+//! Reads the HTTP pages and the certificate of a member, without gRPC.
 
 use std::io;
 

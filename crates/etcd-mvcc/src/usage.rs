@@ -24,7 +24,7 @@ pub struct UsageCounter {
     revision: i64,
 }
 
-/// What is counted of a row. Its value is not needed.
+/// The parts of a row that are counted. Its value is not needed.
 struct Head<'a> {
     change: Change,
     key: &'a [u8],

@@ -77,7 +77,7 @@ impl Builder {
             return Ok(());
         }
         let mut write = || {
-            // Nobody repairs an unfinished file, so this needs no quick repair.
+            // An unfinished file is never repaired, so this needs no quick repair.
             let transaction = self.database.begin_write()?;
             self.write_rows(&transaction)?;
             Ok::<_, redb::Error>(transaction.commit()?)

@@ -130,7 +130,7 @@ fn copy_database(
 }
 
 /// Removes the files that the current database does not use: the new ones after a failure, otherwise the old segments.
-/// What cannot be removed now is removed when the database is opened.
+/// Files that cannot be removed now are removed when the database is opened.
 fn clean_up(shared: &Shared, directory: &Directory) {
     *shared.journal.lock() = None;
     let disk = shared.disk.lock();

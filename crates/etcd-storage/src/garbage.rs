@@ -17,12 +17,12 @@ const SMALL_SEGMENT: u64 = 512 << 10;
 /// it ends.
 const BACKGROUND_BYTES: u64 = 4 << 30;
 
-/// Who wants the space.
+/// The priority of a collection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Urgency {
-    /// An operator, who is waiting.
+    /// An operator has requested it, and is waiting.
     Requested,
-    /// Nobody yet. Writes come first.
+    /// The member has started it. Writes come first.
     Background,
 }
 

@@ -26,7 +26,7 @@ pub(crate) struct Tree {
     root: Node,
 }
 
-/// What is known about the keys of a node without visiting them.
+/// A summary of the keys of a node, so that they need not be visited.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Summary {
     /// The number of keys that exist now.

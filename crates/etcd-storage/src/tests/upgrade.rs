@@ -54,7 +54,7 @@ fn an_upgrade_can_fail_at_any_write_and_is_then_repeated() {
         }
         if segment_files(&path).is_empty() {
             check_not_upgraded(&path, &rows);
-            // What a kill -9 leaves.
+            // A kill -9 leaves such a file.
             std::fs::write(dir.path().join("db.upgrading"), "half a database").unwrap();
         }
     };
