@@ -89,7 +89,7 @@ impl Drop for Reads {
 impl<T: fmt::Debug> fmt::Debug for LazyResponse<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let left = self.reads.as_ref().map_or(0, |reads| reads.left.len());
-        f.debug_struct("LazyResponse").field("answer", &self.reply).field("left", &left).finish()
+        f.debug_struct("LazyResponse").field("reply", &self.reply).field("left", &left).finish()
     }
 }
 

@@ -55,7 +55,7 @@ pub enum StepError {
         index: u64,
     },
     /// The sender is not in the configuration.
-    #[error("answer from member {from:x}, which is not part of the configuration")]
+    #[error("response from member {from:x}, which is not part of the configuration")]
     UnknownPeer {
         /// The sender.
         from: u64,

@@ -19,8 +19,8 @@ function formatPage() {
 }
 
 async function refresh() {
-  const answer = await fetch(location.pathname, { headers: { Accept: 'text/html' } });
-  const fresh = new DOMParser().parseFromString(await answer.text(), 'text/html');
+  const response = await fetch(location.pathname, { headers: { Accept: 'text/html' } });
+  const fresh = new DOMParser().parseFromString(await response.text(), 'text/html');
   document.querySelector('main').replaceWith(fresh.querySelector('main'));
   document.title = fresh.title;
   formatPage();
@@ -34,9 +34,9 @@ async function follow() {
     const next = Number(main.dataset.index) + 1;
     try {
       const url = `${location.pathname}?wait=true&recursive=true&waitIndex=${next}`;
-      const answer = await fetch(url, { headers: { Accept: 'application/json' } });
-      await answer.text();
-      if (!answer.ok) await pause(3000);
+      const response = await fetch(url, { headers: { Accept: 'application/json' } });
+      await response.text();
+      if (!response.ok) await pause(3000);
     } catch (error) {
       await pause(3000);
     }
