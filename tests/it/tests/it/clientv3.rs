@@ -10,7 +10,9 @@ use etcd_clientv3::{
     CallError, Client, Code, KeepAlive, Pair, Session, Settings, Tls, TlsOptions, User, Watch, calls,
 };
 use etcd_it::{Ctl, DEADLINE, TestCluster, cluster, runtime, start};
-use tokio::time::{sleep, timeout};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::tcp::ReadHalf;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::tls::material::{self, certificates, secure_member};
 
@@ -68,6 +70,15 @@ async fn wait_for_keys(client: &Client, prefix: &'static str, count: usize) {
     .await;
 }
 
+/// Reads a frame of HTTP/2 with less than 256 bytes.
+async fn read_frame(from: &mut ReadHalf<'_>) -> Vec<u8> {
+    let mut frame = vec![0; 9];
+    from.read_exact(&mut frame).await.unwrap();
+    frame.resize(9 + usize::from(frame[2]), 0);
+    from.read_exact(&mut frame[9..]).await.unwrap();
+    frame
+}
+
 #[test]
 fn calls_leave_a_member_that_is_killed_or_frozen() {
     let mut cluster = start(cluster(3));
@@ -112,12 +123,7 @@ fn a_write_with_a_lost_response_is_not_repeated() {
             // The client only gets the first frame of the server, which is its settings.
             let ((mut near_in, mut near_out), (mut far_in, mut far_out)) = (near.split(), far.split());
             let settings = async {
-                use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-                let mut frame = vec![0; 9];
-                far_in.read_exact(&mut frame).await.unwrap();
-                frame.resize(9 + usize::from(frame[2]), 0);
-                far_in.read_exact(&mut frame[9..]).await.unwrap();
-                near_out.write_all(&frame).await.unwrap();
+                near_out.write_all(&read_frame(&mut far_in).await).await.unwrap();
                 wait_for_keys(&direct, "a", 1).await;
             };
             tokio::select! {
@@ -225,6 +231,45 @@ fn a_session_outlives_its_ttl_and_its_member() {
         for _ in 0..2 {
             in_time(session.lost()).await;
         }
+    });
+}
+
+#[test]
+fn a_session_whose_grant_arrives_after_its_ttl_is_lost_at_once() {
+    const TTL: Duration = Duration::from_secs(3);
+    let cluster = start(cluster(1));
+    let member = cluster.client_urls()[0].replace("http://", "");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let relay = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = Client::new(settings([relay.local_addr().unwrap().to_string()]));
+        let has_expired = || {
+            cluster.member(0).probe().metrics().unwrap().sum("etcd_debugging_server_lease_expired_total")
+                > 0.0
+        };
+        let delay_the_response = async {
+            let mut near = relay.accept().await.unwrap().0;
+            let mut far = tokio::net::TcpStream::connect(&member).await.unwrap();
+            let ((mut near_in, mut near_out), (mut far_in, mut far_out)) = (near.split(), far.split());
+            let responses = async {
+                near_out.write_all(&read_frame(&mut far_in).await).await.unwrap();
+                while !has_expired() {
+                    sleep(Duration::from_millis(20)).await; // between two looks
+                }
+                tokio::io::copy(&mut far_in, &mut near_out).await
+            };
+            tokio::join!(responses, tokio::io::copy(&mut near_in, &mut far_out))
+        };
+        let mut session = tokio::select! {
+            session = in_time(Session::open(&client, TTL.as_secs().cast_signed())) => session.unwrap(),
+            ended = delay_the_response => panic!("{ended:?}"),
+        };
+
+        // No renewal gets a response now. The paused clock only moves if the session waits.
+        tokio::time::pause();
+        let opened = Instant::now();
+        session.lost().await;
+        assert!(opened.elapsed() < TTL / 3, "it has trusted an expired lease for {:?}", opened.elapsed());
     });
 }
 
