@@ -5,8 +5,9 @@
 
 use std::io;
 
-/// The level of zstd. Level 3 needs twice the time to save 8 % more.
-const LEVEL: i32 = 1;
+/// The level of zstd. Higher ones build a Huffman table for each value. With level 1, the objects of Kubernetes are 12 %
+/// smaller, but that table takes a third of the time of a read.
+const LEVEL: i32 = -1;
 
 /// The maximum size of a dictionary, in bytes.
 pub(super) const MAX_DICTIONARY: usize = 128 << 10;
