@@ -40,6 +40,11 @@ impl<'a> Budget<'a> {
         self.is_used_up
     }
 
+    /// Returns whether `pairs` more pairs of `bytes` bytes each would fit.
+    pub(crate) fn has_room(&self, pairs: usize, bytes: usize) -> bool {
+        pairs.saturating_mul(bytes.saturating_add(PAIR_OVERHEAD)) <= self.bytes
+    }
+
     /// Counts visited keys.
     pub(crate) fn count_keys(&mut self, keys: usize) -> Result<(), RangeError> {
         self.spend(keys, 0)

@@ -63,14 +63,26 @@ impl View<'_> {
         budget: &mut Budget<'_>,
         response: &mut EncodedRange,
     ) -> Result<(), RangeError> {
-        let mut is_first = true;
-        let _all = self.rows(found, |_, row| {
-            budget.count_pair(row.len())?;
-            if std::mem::take(&mut is_first) {
-                // The rows of a range often have similar sizes.
-                response.reserve((row.len() + row.len() / 8).saturating_mul(found.len()).min(MAX_RESERVED));
+        let (mut copied, mut counted, mut buffer) = (0, 0, Vec::new());
+        let _all = self.stored_rows(found, |_, row| {
+            let len = row.value_len();
+            if counted == copied {
+                budget.count_pair(len)?;
+                counted += 1;
+                // Decompressing values is the main cost, so a response that is too large should fail before it.
+                if !budget.has_room(found.len() - counted, len) {
+                    let _all = self.stored_rows(&found[counted..], |_, row| {
+                        budget.count_pair(row.value_len()).map(ControlFlow::Continue)
+                    })?;
+                    counted = found.len();
+                }
             }
-            response.push(row);
+            if copied == 0 {
+                // The rows of a range often have similar sizes.
+                response.reserve((len + len / 8).saturating_mul(found.len()).min(MAX_RESERVED));
+            }
+            response.push(row.value(&mut buffer)?);
+            copied += 1;
             Ok(ControlFlow::Continue(()))
         })?;
         Ok(())

@@ -83,37 +83,66 @@ impl RangeReader {
     pub fn read(
         &self,
         from: &Progress,
-        visit: impl FnMut(&[u8]) -> ControlFlow<()>,
+        mut visit: impl FnMut(&[u8]) -> ControlFlow<()>,
     ) -> Result<Result<RangeEnd, Progress>, RangeError> {
+        let mut progress = from.clone();
+        let end = self.walk(from, |view, found| self.show(view, found, &mut progress, &mut visit))?;
+        Ok(end.ok_or(progress))
+    }
+
+    /// Like [`Self::read`], but `visit` only gets the length of each pair in bytes, so large values are not read.
+    /// Returns `None` after a break.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub fn measure(
+        &self,
+        from: &Progress,
+        mut visit: impl FnMut(usize) -> ControlFlow<()>,
+    ) -> Result<Option<RangeEnd>, RangeError> {
+        self.walk(from, |view, found| {
+            if self.request.keys_only {
+                return Ok(found.iter().try_for_each(|found| visit(found.without_value().encoded_len())));
+            }
+            view.stored_rows(found, |_, row| Ok(visit(row.value_len())))
+        })
+    }
+
+    /// Calls `visit` with the keys after `from`, in chunks. Returns `None` if it breaks.
+    fn walk(
+        &self,
+        from: &Progress,
+        mut visit: impl FnMut(&View<'_>, &[FoundKey]) -> Result<ControlFlow<()>, RangeError>,
+    ) -> Result<Option<RangeEnd>, RangeError> {
         let view = View::new(self.store.inner(), self.current, &[]);
-        let read = if Order::of(&self.request).is_by_key() && !has_filter(&self.request) {
-            self.read_index(&view, from, visit)
+        let visit = |found: &[FoundKey]| visit(&view, found);
+        let end = if Order::of(&self.request).is_by_key() && !has_filter(&self.request) {
+            self.walk_index(&view, from, visit)
         } else {
-            self.read_selection(&view, from, visit)
+            self.walk_selection(&view, from, visit)
         };
-        read.map_err(|error| match error {
+        end.map_err(|error| match error {
             RangeError::Missing { .. } => RangeError::Compacted,
             other => other,
         })
     }
 
-    /// Reads the keys in the order of the index.
-    fn read_index(
+    /// Visits the keys in the order of the index.
+    fn walk_index(
         &self,
         view: &View<'_>,
         from: &Progress,
-        mut visit: impl FnMut(&[u8]) -> ControlFlow<()>,
-    ) -> Result<Result<RangeEnd, Progress>, RangeError> {
+        mut visit: impl FnMut(&[FoundKey]) -> Result<ControlFlow<()>, RangeError>,
+    ) -> Result<Option<RangeEnd>, RangeError> {
         let limit = usize::try_from(self.request.limit).ok().filter(|limit| *limit > 0);
         let first = if from.shown == 0 { self.request.key.to_vec() } else { after(&from.after) };
         let span = match Span::new(&self.request.key, &self.request.range_end) {
             // The only key was already read.
-            Span::Key(_) if from.shown > 0 => return Ok(Ok(RangeEnd { more: false, count: 0 })),
+            Span::Key(_) if from.shown > 0 => return Ok(Some(RangeEnd { more: false, count: 0 })),
             Span::Key(key) => Span::Key(key),
             Span::Range(_, end) => Span::Range(&first, end),
         };
         let mut taken = from.shown;
-        let mut progress = from.clone();
         let mut is_broken = false;
         // Filled while the index is locked. The rows are read without the lock.
         let chunk: RefCell<Vec<FoundKey>> = RefCell::new(Vec::with_capacity(CHUNK_KEYS));
@@ -130,28 +159,28 @@ impl RangeReader {
                 has_room
             },
             |_| {
-                let flow = self.show(view, &chunk.borrow(), &mut progress, &mut visit)?;
+                let flow = visit(&chunk.borrow())?;
                 chunk.borrow_mut().clear();
                 is_broken = flow.is_break();
                 Ok::<bool, RangeError>(!is_broken)
             },
         )?;
         if is_broken {
-            return Ok(Err(progress));
+            return Ok(None);
         }
         view.check_complete(self.at())?;
         let all = i64::try_from(from.shown).unwrap_or(i64::MAX).saturating_add(count);
         let more = limit.is_some_and(|limit| i64::try_from(limit).is_ok_and(|limit| all > limit));
-        Ok(Ok(RangeEnd { more, count }))
+        Ok(Some(RangeEnd { more, count }))
     }
 
-    /// Reads the sorted or filtered keys.
-    fn read_selection(
+    /// Visits the sorted or filtered keys.
+    fn walk_selection(
         &self,
         view: &View<'_>,
         from: &Progress,
-        mut visit: impl FnMut(&[u8]) -> ControlFlow<()>,
-    ) -> Result<Result<RangeEnd, Progress>, RangeError> {
+        visit: impl FnOnce(&[FoundKey]) -> Result<ControlFlow<()>, RangeError>,
+    ) -> Result<Option<RangeEnd>, RangeError> {
         let Selection { found, more, count } = match self.selection.get() {
             Some(selection) => selection,
             None => {
@@ -160,13 +189,11 @@ impl RangeReader {
                 self.selection.get_or_init(|| selection)
             }
         };
-        let mut progress = from.clone();
-        let left = found.get(from.shown..).unwrap_or_default();
-        if self.show(view, left, &mut progress, &mut visit)?.is_break() {
-            return Ok(Err(progress));
+        if visit(found.get(from.shown..).unwrap_or_default())?.is_break() {
+            return Ok(None);
         }
         let shown = i64::try_from(from.shown).unwrap_or(i64::MAX);
-        Ok(Ok(RangeEnd { more: *more, count: count - shown }))
+        Ok(Some(RangeEnd { more: *more, count: count - shown }))
     }
 
     fn at(&self) -> Revision {

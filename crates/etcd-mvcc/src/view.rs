@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use etcd_proto::mvccpb::{Event, KeyValue};
 use etcd_proto::prost::Message as _;
-use etcd_storage::Bucket;
+use etcd_storage::{Bucket, Row};
 
 use crate::RangeError;
 use crate::index::Span;
@@ -108,19 +108,28 @@ impl<'a> View<'a> {
         if !self.pending.is_empty() {
             return self.rows_of_open_txn(found, visit);
         }
+        let mut buffer = Vec::new();
+        self.stored_rows(found, |found, row| visit(found, row.value(&mut buffer)?))
+    }
+
+    /// Like [`Self::rows`], but large values are only read if `visit` asks for them. The changes of an open
+    /// transaction have no rows yet.
+    pub(crate) fn stored_rows(
+        &self,
+        found: &[FoundKey],
+        mut visit: impl FnMut(&FoundKey, &Row<'_>) -> Result<ControlFlow<()>, RangeError>,
+    ) -> Result<ControlFlow<()>, RangeError> {
         for found in found.chunks(ROWS_AT_ONCE) {
             let keys: Vec<[u8; ROW_KEY_BYTES]> =
                 found.iter().map(|found| found.version.modified.row_key()).collect();
             let mut found = found.iter();
-            let mut outcome = Ok(ControlFlow::Continue(()));
-            self.inner.storage.visit_many(Bucket::KEY, &keys, |row| {
-                let Some(found) = found.next() else { return ControlFlow::Break(()) };
+            let flow = self.inner.storage.visit_many(Bucket::KEY, &keys, |row| {
+                let Some(found) = found.next() else { return Ok(ControlFlow::Break(())) };
                 let Revision { main, sub } = found.version.modified;
-                outcome = row.ok_or(RangeError::Missing { main, sub }).and_then(|row| visit(found, row));
-                outcome.as_ref().map_or(ControlFlow::Break(()), |flow| *flow)
+                row.ok_or(RangeError::Missing { main, sub }).and_then(|row| visit(found, row))
             })?;
-            if outcome?.is_break() {
-                return Ok(ControlFlow::Break(()));
+            if flow.is_break() {
+                return Ok(flow);
             }
         }
         Ok(ControlFlow::Continue(()))

@@ -29,31 +29,31 @@ impl Storage {
         view.get(bucket, key)
     }
 
-    /// Calls `visit` with the values of many keys in their order, all from the same moment, until it breaks.
-    /// Small values are not copied.
+    /// Calls `visit` with the rows of many keys in their order, all from the same moment, until it breaks.
+    /// Small values are not copied, and large ones are only read if `visit` asks for them.
     ///
     /// # Errors
-    /// If the database could not be read.
-    pub fn visit_many(
+    /// If the database could not be read, or the error of `visit`.
+    pub fn visit_many<E: From<ReadError>>(
         &self,
         bucket: Bucket,
         keys: &[impl AsRef<[u8]>],
-        mut visit: impl FnMut(Option<&[u8]>) -> ControlFlow<()>,
-    ) -> Result<(), ReadError> {
+        mut visit: impl FnMut(Option<&Row<'_>>) -> Result<ControlFlow<()>, E>,
+    ) -> Result<ControlFlow<()>, E> {
         let (buffered, view) = self.look_up(bucket, keys)?;
-        let mut buffer = Vec::new();
-        for (found, key) in buffered.into_iter().zip(keys) {
+        for (found, key) in buffered.into_iter().zip(keys.iter().map(AsRef::as_ref)) {
             let flow = match found {
-                Some(value) => visit(value.as_deref()),
-                None => view.visit(bucket, key.as_ref(), |row| {
-                    row.map(|row| row.value(&mut buffer)).transpose().map(&mut visit)
-                })?,
+                Some(Some(value)) => {
+                    visit(Some(&Row { view: &view, bucket, key, stored: Stored::inline(&value) }))?
+                }
+                Some(None) => visit(None)?,
+                None => view.visit(bucket, key, &mut visit)?,
             };
             if flow.is_break() {
-                break;
+                return Ok(flow);
             }
         }
-        Ok(())
+        Ok(ControlFlow::Continue(()))
     }
 
     /// Returns the buffered change of each key, and the view for the other keys.

@@ -22,6 +22,19 @@ pub trait RangeCursor: Send + 'static {
         from: &RangePosition,
         visit: &mut dyn FnMut(&[u8]) -> ControlFlow<()>,
     ) -> Result<Result<RangeTail, RangePosition>, Error>;
+
+    /// Like [`Self::read`], but `visit` only gets the length of each pair in bytes, which can be much cheaper. Returns
+    /// `None` after a break.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    fn measure(
+        &self,
+        from: &RangePosition,
+        visit: &mut dyn FnMut(usize) -> ControlFlow<()>,
+    ) -> Result<Option<RangeTail>, Error> {
+        Ok(self.read(from, &mut |row| visit(row.len()))?.ok())
+    }
 }
 
 /// A position in a range.

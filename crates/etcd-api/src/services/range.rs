@@ -2,8 +2,8 @@
 //!
 //! Rows are copied only once, from the pages of the database to the frames that are sent. This is possible because a
 //! stored row and a pair in a response have the same encoding. If a response is one message, it begins with its
-//! length. So a large one is read twice: to calculate the length, and to send it. Only a few chunks are in memory at
-//! the same time.
+//! length. So a large one needs two passes: one adds the lengths of the pairs, and one sends them. Only a few chunks
+//! are in memory at the same time.
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -256,11 +256,11 @@ fn measure(
     sink: &Sink,
 ) -> Result<(u64, RangeTail), Error> {
     let mut length = 0;
-    let tail = cursor.read(position, &mut |row| {
-        length += encoded_len(row);
+    let tail = cursor.measure(position, &mut |len| {
+        length += encoded_len(len);
         if sink.is_wanted() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     })?;
-    let tail = tail.map_err(|_| Error::Canceled)?;
+    let tail = tail.ok_or(Error::Canceled)?;
     let count = tail.count + i64::try_from(position.shown).unwrap_or(i64::MAX);
     Ok((length, RangeTail { count, ..tail }))
 }
@@ -276,7 +276,7 @@ fn send_rest(
     let mut pairs = Pairs::new();
     let mut refused = None;
     let read = cursor.read(position, &mut |row| {
-        sent += encoded_len(row);
+        sent += encoded_len(row.len());
         pairs.push(row);
         if pairs.len() < CHUNK_BYTES {
             return ControlFlow::Continue(());
@@ -295,9 +295,9 @@ fn send_rest(
     Ok(sent)
 }
 
-/// Returns the size of a pair in a response.
-fn encoded_len(row: &[u8]) -> u64 {
-    (1 + encoded_len_varint(row.len() as u64) + row.len()) as u64
+/// Returns the size in a response of a pair of `len` bytes.
+fn encoded_len(len: usize) -> u64 {
+    (1 + encoded_len_varint(len as u64) + len) as u64
 }
 
 /// Encoded pairs, with reserved space before them.
@@ -362,7 +362,7 @@ impl Spool {
     fn push(&mut self, row: &[u8]) {
         let last = self.last.get_or_insert_with(Pairs::new);
         last.push(row);
-        self.bytes += encoded_len(row);
+        self.bytes += encoded_len(row.len());
         if last.len() >= CHUNK_BYTES {
             self.full.extend(self.last.take());
         }

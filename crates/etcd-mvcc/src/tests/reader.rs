@@ -8,7 +8,7 @@ use etcd_proto::mvccpb::KeyValue;
 use etcd_proto::prost::Message as _;
 
 use super::{Fixture, range};
-use crate::{Progress, RangeError};
+use crate::{Budget, Progress, RangeError};
 
 /// The keys 0000 to 2499, all written in one transaction. Some were written again and some were deleted.
 fn fixture() -> Fixture {
@@ -35,11 +35,19 @@ fn read(fixture: &Fixture, request: &RangeRequest, part: usize) -> (Vec<KeyValue
     let mut place = Progress::default();
     loop {
         let before = pairs.len();
+        let mut lengths = std::collections::VecDeque::new();
+        let measured = reader.measure(&place, |len| {
+            lengths.push_back(len);
+            if lengths.len() == part { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+        });
         let read = reader.read(&place, |row| {
+            assert_eq!(lengths.pop_front(), Some(row.len()));
             pairs.push(KeyValue::decode(row).unwrap());
             if pairs.len() - before == part { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         });
-        match read.unwrap() {
+        let read = read.unwrap();
+        assert_eq!((measured.unwrap(), lengths.len()), (read.clone().ok(), 0));
+        match read {
             Ok(end) => return (pairs, end.more, end.count + i64::try_from(place.shown).unwrap()),
             Err(next) => {
                 assert_eq!(next.shown, pairs.len());
@@ -115,4 +123,32 @@ fn a_compaction_waits_for_a_reader_with_a_time_limit() {
     assert_eq!(seen, 2500);
     drop(reader);
     assert!(compaction.wait(Duration::from_secs(30)));
+}
+
+#[test]
+fn the_size_of_a_range_is_known_without_its_large_values() {
+    let mut fixture = Fixture::new();
+    for (key, size) in [("a", 10), ("b", 9000), ("c", 10), ("d", 3000)] {
+        fixture.put(key, &"v".repeat(size));
+    }
+    fixture.storage.commit().unwrap();
+    let all = range("", "\0");
+    let lengths: Vec<_> =
+        fixture.store.range(&all).unwrap().0.kvs.iter().map(KeyValue::encoded_len).collect();
+    let needed = lengths.iter().sum::<usize>() + 4 * 128;
+    let within = |bytes| fixture.store.range_within(&all, &mut Budget::new(100, bytes, &|| true));
+    assert!(within(needed).is_ok());
+
+    for segment in etcd_storage::values_directory(&fixture.dir.path().join("db")).read_dir().unwrap() {
+        std::fs::write(segment.unwrap().path(), "").unwrap();
+    }
+    assert!(within(needed).unwrap_err().is_unreadable());
+    assert!(matches!(within(needed - 1), Err(RangeError::OverBudget)));
+    let mut measured = Vec::new();
+    let reader = fixture.store.range_reader(all.clone()).unwrap().unwrap();
+    let end = reader.measure(&Progress::default(), |len| {
+        measured.push(len);
+        ControlFlow::Continue(())
+    });
+    assert_eq!((end.unwrap().unwrap().count, measured), (4, lengths));
 }

@@ -26,4 +26,14 @@ impl RangeCursor for Cursor {
             Err(Progress { after, shown }) => Ok(Err(RangePosition { after, shown })),
         }
     }
+
+    fn measure(
+        &self,
+        from: &RangePosition,
+        visit: &mut dyn FnMut(usize) -> ControlFlow<()>,
+    ) -> Result<Option<RangeTail>, Error> {
+        let from = Progress { after: from.after.clone(), shown: from.shown };
+        let end = self.0.measure(&from, visit).map_err(range_error)?;
+        Ok(end.map(|end| RangeTail { more: end.more, count: end.count }))
+    }
 }

@@ -51,11 +51,11 @@ fn check_reads(storage: &Storage, model: &Content) {
     for bucket in [Bucket::KEY, Bucket::META, Bucket::LEASE] {
         let keys: Vec<[u8; 1]> = (0..40).map(|key| [key]).collect();
         let mut many = Vec::new();
-        let visit = |value: Option<&[u8]>| {
-            many.push(value.map(<[u8]>::to_vec));
-            ControlFlow::Continue(())
+        let visit = |row: Option<&crate::Row<'_>>| {
+            many.push(row.map(crate::Row::to_bytes).transpose()?.map(Vec::from));
+            Ok::<_, crate::ReadError>(ControlFlow::Continue(()))
         };
-        storage.visit_many(bucket, &keys, visit).unwrap();
+        assert!(storage.visit_many(bucket, &keys, visit).unwrap().is_continue());
         assert_eq!(many.len(), keys.len());
         for (key, found) in keys.iter().zip(many) {
             let want = model.get(&(bucket, key.to_vec())).map(Vec::as_slice);

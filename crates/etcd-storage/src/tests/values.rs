@@ -173,7 +173,8 @@ fn a_corrupt_row_is_never_read_or_copied() {
         let is_corrupt =
             |error: &ReadError| matches!(error, ReadError::Corrupt { path, .. } if *path == file);
         assert!(is_corrupt(&storage.get(Bucket::KEY, &[0; 8]).unwrap_err()));
-        assert!(is_corrupt(&storage.visit_many(Bucket::KEY, &[[0; 8]], |_| unreachable!()).unwrap_err()));
+        let read = |row: Option<&crate::Row<'_>>| row.unwrap().to_bytes().map(|_| ControlFlow::Continue(()));
+        assert!(is_corrupt(&storage.visit_many(Bucket::KEY, &[[0; 8]], read).unwrap_err()));
         let range = storage.range(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |_, _| unreachable!());
         assert!(is_corrupt(&range.unwrap_err()));
         let sent = storage.snapshot().unwrap().write_to(&mut Vec::new());
