@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 /// A write is delayed if it takes longer than this multiple of the 99th percentile before the transfer.
-const TOLERANCE: u32 = 2;
+const TOLERANCE: u32 = 3;
 
 /// Faster writes are never delayed: the scheduler alone causes such differences.
 const NEGLIGIBLE: Duration = Duration::from_millis(1);

@@ -5,19 +5,19 @@ use super::*;
 const NONE: f64 = f64::INFINITY;
 const SECOND: Duration = Duration::from_secs(1);
 const TIMELY: Duration = Duration::from_millis(2);
-const DELAYED: Duration = Duration::from_millis(5);
+const DELAYED: Duration = Duration::from_millis(7);
 
 fn writes(timely: usize, delayed: usize) -> Vec<Duration> {
     [vec![TIMELY; timely], vec![DELAYED; delayed]].concat()
 }
 
 #[test]
-fn the_threshold_is_twice_the_usual_tail() {
+fn the_threshold_is_three_times_the_usual_tail() {
     let millis = Duration::from_millis;
     for (idle, expected) in [
-        (Vec::new(), millis(20)),
-        (vec![millis(3), millis(1)], millis(6)),
-        ([vec![millis(900); 4], vec![millis(2); 496]].concat(), millis(4)),
+        (Vec::new(), millis(30)),
+        (vec![millis(3), millis(1)], millis(9)),
+        ([vec![millis(900); 4], vec![millis(2); 496]].concat(), millis(6)),
         (vec![Duration::from_micros(80); 100], millis(1)),
     ] {
         assert_eq!(Controller::new(idle, NONE).threshold, expected);
