@@ -89,6 +89,10 @@ impl StateMachine for ReplicatedMachine {
         self.storage.durable_index()
     }
 
+    fn snapshot_size(&self) -> u64 {
+        self.storage.counted_size()
+    }
+
     fn request_durability(&self) {
         self.storage.start_commit();
     }

@@ -27,7 +27,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "snapshot-catchup-entries",
         Uint,
         "5000",
-        "Number of applied entries that stay in memory for slow followers. At most 64 MiB, unless a follower needs them.",
+        "Number of applied entries that stay in memory for slow followers. At most 4 to 64 MiB by the size of the database, unless a follower needs them.",
     ),
     flag(
         "snapshot-rate-limit-megabytes",

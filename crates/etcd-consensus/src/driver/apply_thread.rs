@@ -1,6 +1,7 @@
 //! The `apply` thread, which runs the state machine.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::{Duration, Instant};
 
@@ -74,6 +75,7 @@ impl<M: StateMachine> ApplyThread<M> {
         if self.checkpoints.applied(last.index, last.term, data_bytes(entries), &self.context.conf_state()) {
             self.machine.request_durability();
         }
+        self.shared.snapshot_size.store(self.machine.snapshot_size(), Ordering::Relaxed);
         self.shared.report_applied(last.index);
         Ok(())
     }

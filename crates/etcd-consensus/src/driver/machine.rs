@@ -32,6 +32,12 @@ pub trait StateMachine: Send + 'static {
     /// changes durable rarely should do so now.
     fn request_durability(&self) {}
 
+    /// Returns the approximate size of a snapshot in bytes. A small state needs few entries in memory, because its
+    /// snapshot is cheap. Called often, so it must be fast.
+    fn snapshot_size(&self) -> u64 {
+        u64::MAX
+    }
+
     /// Returns the current state, for member `to`. The metadata must be that of the last applied entry.
     ///
     /// # Errors

@@ -19,7 +19,8 @@ pub struct Options {
     /// Number of applied entries that stay in memory, for followers that are slightly behind. If a follower needs more, its
     /// leader keeps this number of entries before the newest mark.
     pub catch_up_entries: u64,
-    /// Maximum size of these entries in bytes, unless a follower needs them.
+    /// Maximum size of these entries in bytes, unless a follower needs them. For a small state, the maximum is a 32nd of
+    /// [`crate::StateMachine::snapshot_size`], but at least 4 MiB.
     pub catch_up_bytes: u64,
     /// Maximum number of proposals that wait for the `raft` thread.
     pub max_queued_proposals: usize,
@@ -45,6 +46,11 @@ pub struct Options {
 }
 
 impl Options {
+    /// Returns the maximum size of the applied entries in memory, in bytes, for a snapshot of this size.
+    pub(super) fn kept_bytes(&self, snapshot_size: u64) -> u64 {
+        (snapshot_size / 32).max(4 << 20).min(self.catch_up_bytes)
+    }
+
     /// etcd's defaults: ticks of 100 ms, a snapshot mark every 10 000 entries, 5 000 entries kept.
     pub fn new(core: CoreOptions, first_read_context: u64) -> Self {
         Self {
@@ -70,5 +76,18 @@ impl Options {
     pub(crate) fn in_ticks(&self, duration: Duration) -> u32 {
         let ticks = duration.as_nanos().div_ceil(self.tick.as_nanos().max(1));
         u32::try_from(ticks).unwrap_or(u32::MAX).max(1)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_larger_state_keeps_more_entries() {
+        let options = Options::new(CoreOptions::new(1, 0), 0);
+        for (state, kept) in [(0, 4), (128, 4), (512, 16), (2048, 64), (30_000, 64)] {
+            assert_eq!(options.kept_bytes(state << 20), kept << 20, "{state} MiB");
+        }
     }
 }

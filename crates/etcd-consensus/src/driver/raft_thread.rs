@@ -173,7 +173,8 @@ impl<S: 'static> RaftThread<S> {
             );
         }
         self.core.tick();
-        self.core.trim(self.options.catch_up_entries, self.options.catch_up_bytes);
+        let kept_bytes = self.options.kept_bytes(self.shared.snapshot_size.load(Ordering::Relaxed));
+        self.core.trim(self.options.catch_up_entries, kept_bytes);
         self.barrier.tick();
         self.pace.tick();
         self.batcher.tick();

@@ -25,6 +25,8 @@ pub(crate) struct Shared {
     synced: Notify,
     /// The newest applied index. `apply` stores it.
     pub(crate) applied: AtomicU64,
+    /// See [`crate::StateMachine::snapshot_size`]. `apply` stores it.
+    pub(crate) snapshot_size: AtomicU64,
     /// Notified when `apply` has installed a snapshot.
     pub(crate) installed: Notify,
     /// The inputs that need a turn; see [`Shared::set_awaited`].
@@ -70,6 +72,7 @@ impl Shared {
             submitted: AtomicU64::new(0),
             synced: Notify::new(),
             applied: AtomicU64::new(applied),
+            snapshot_size: AtomicU64::new(u64::MAX),
             installed: Notify::new(),
             awaits_persisted: AtomicBool::new(true),
             awaits_applied: AtomicBool::new(true),
