@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use etcd_apply::records::{self, CLUSTER_VERSION_KEY, Record};
-use etcd_membership::ClusterVersion;
+use etcd_membership::{ClusterVersion, Timeline};
 use etcd_snapshot::{Content, Rows as _};
 use etcd_storage::{Bucket, Compression};
 
@@ -285,6 +285,9 @@ impl Prepared {
 
     pub(crate) fn replace_database(&self) -> Result<(), ConvertError> {
         let location = &self.location;
+        // Go's etcd can begin another history without updating the timeline.
+        etcd_snapshot::write_timeline(&location.snap, Timeline::default())
+            .at("remove the timeline in", &location.snap)?;
         fs::rename(location.new_database(), &location.database).at("replace", &location.database)?;
         Ok(sync_directory(&location.snap)?)
     }

@@ -1,4 +1,4 @@
-//! The two 64-bit identifiers of a cluster, and their derivation.
+//! The 64-bit identifiers of a cluster, and their derivation.
 
 use std::fmt;
 use std::str::FromStr;
@@ -67,6 +67,14 @@ id! {
     /// Id of a cluster. Members of different clusters refuse each other. Printed as hexadecimal.
     ClusterId
 }
+id! {
+    /// Id of a history of the data, see [`Timeline`](crate::Timeline). Printed as hexadecimal.
+    TimelineId
+}
+id! {
+    /// Id of the data with which a [`Timeline`](crate::Timeline) began. Printed as hexadecimal.
+    OriginId
+}
 
 impl MemberId {
     /// Derives the id of a member with these peer URLs, in a cluster that was bootstrapped with `token`.
@@ -107,6 +115,6 @@ impl ClusterId {
     }
 }
 
-fn first_eight(digest: &[u8]) -> u64 {
+pub(crate) fn first_eight(digest: &[u8]) -> u64 {
     digest.iter().take(8).fold(0, |id, byte| id << 8 | u64::from(*byte))
 }

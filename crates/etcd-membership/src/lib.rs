@@ -4,6 +4,7 @@
 //! - [`Url`], [`Urls`], [`UrlsMap`]: etcd's syntax for URLs and for `name=url,name=url`, with its error
 //!   texts.
 //! - [`Member`], [`Cluster`], [`Change`]: the members of a cluster, and the changes that are allowed.
+//! - [`Timeline`]: tells histories apart that have the same cluster id.
 //! - [`Version`], [`ClusterVersion`]: the releases that can work together.
 //!
 //! This crate is pure: no I/O, no clock, no randomness. Everything is ordered, so every member of a cluster
@@ -23,13 +24,15 @@ mod id;
 mod member;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod url;
 mod version;
 
 pub use cluster::{
     Change, ChangeError, ChangeKind, Cluster, DEFAULT_MAX_LEARNERS, DecodeChangeError, NewClusterError,
 };
-pub use id::{ClusterId, MemberId, ParseIdError};
+pub use id::{ClusterId, MemberId, OriginId, ParseIdError, TimelineId};
 pub use member::Member;
+pub use timeline::{ParseTimelineError, Timeline};
 pub use url::{Scheme, Url, UrlError, Urls, UrlsMap};
 pub use version::{ClusterVersion, ParseVersionError, Version, can_join};

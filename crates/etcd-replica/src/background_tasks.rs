@@ -55,6 +55,7 @@ impl Engine {
         tasks.spawn(expire_v2_keys(self.log.raft.clone(), self.v2_keys.clone(), replica()));
         tasks.spawn(Arc::clone(&self.leases).expire());
         tasks.spawn(Arc::clone(&self.versions).keep_cluster_version());
+        tasks.spawn(self.timeline_exchange().learn());
         if !options.corruption.interval.is_zero() {
             tasks.spawn(self.checker().check_periodically(options.corruption.interval));
         }

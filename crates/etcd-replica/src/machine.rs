@@ -25,6 +25,7 @@ use crate::log::waiters::{Applied, Waiters};
 use crate::machine::slow_apply::SlowApply;
 use crate::peers::node::Mismatch;
 use crate::peers::outbox::PinnedState;
+use crate::timeline::TimelineState;
 
 /// The parts of a member that are used or notified while entries are applied.
 pub(crate) struct ApplyDeps {
@@ -40,6 +41,8 @@ pub(crate) struct ApplyDeps {
     pub(crate) mismatch: Arc<watch::Sender<Option<Mismatch>>>,
     /// Notified when a lease is granted or revoked.
     pub(crate) leases_changed: Arc<Notify>,
+    /// The timeline, while the next request is the first one of the cluster.
+    pub(crate) new_timeline: Option<Arc<TimelineState>>,
     /// 1 while a received database replaces the current one.
     pub(crate) installing: Gauge,
 }
@@ -66,6 +69,7 @@ impl StateMachine for ReplicatedMachine {
     type Snapshot = PinnedState;
 
     fn apply(&mut self, entries: &[Entry], context: &ApplyContext) -> Result<(), Stop> {
+        self.observer.deps.new_timeline.take_if(|timeline| timeline.derive_from(entries));
         self.observer.committed = context.committed();
         self.observer.begun = Instant::now();
         for entry in entries {
@@ -111,6 +115,8 @@ impl StateMachine for ReplicatedMachine {
 
     fn install(&mut self, snapshot: &SnapshotMetadata) -> Result<(), Stop> {
         let index = snapshot.index;
+        // The snapshot may replace the first request.
+        self.observer.deps.new_timeline = None;
         let received = etcd_snapshot::received_path(&self.observer.deps.snap_dir, index);
         self.observer.deps.installing.set(1);
         reach(Failpoint::ApplyBeforeOpenSnapshot);

@@ -9,6 +9,7 @@
 //!   is sent with a database to a member of Go's etcd. [`receive`] stores the database that another member
 //!   sends.
 //! - [`cluster`] and [`conf_state`] read the members from a database.
+//! - [`read_timeline`] and [`write_timeline`] keep the timeline of a database in a file beside it.
 //!
 //! # Invariants
 //! - The memory usage does not depend on the size of the database. Nothing is written to a temporary file
@@ -44,6 +45,7 @@ mod go;
 mod members_json;
 mod receive;
 mod rows;
+mod timeline;
 
 pub use backup::{backup, restored};
 pub use bolt_file::BoltFile;
@@ -54,6 +56,7 @@ pub use go::{for_go, from_go};
 pub use members_json::{has_client_keys, members_json};
 pub use receive::{RECEIVED_SUFFIX, Received, receive, received_path};
 pub use rows::{Rows, Visit};
+pub use timeline::{read_timeline, restored_origin, write_timeline};
 
 /// The row in the bucket `meta` with the applied index of Go's etcd.
 pub const CONSISTENT_INDEX: &[u8] = b"consistent_index";

@@ -16,6 +16,7 @@ use hyper_util::rt::TokioIo;
 use crate::identity::{CLUSTER_ID, text};
 use crate::net::{Connector, DialError, Socket};
 use crate::shared::Shared;
+use crate::timeline;
 use crate::url::PeerUrl;
 
 /// The maximum size of a response to a message.
@@ -39,6 +40,8 @@ pub(crate) enum ExchangeError {
     Removed,
     #[error("cluster ID mismatch")]
     ClusterMismatch { theirs: Option<ClusterId> },
+    #[error("timeline mismatch: the data of the peer has another history, for example from another backup")]
+    TimelineMismatch,
     #[error("incompatible version")]
     IncompatibleVersion,
     #[error("the peer does not know this member")]
@@ -187,6 +190,7 @@ pub(crate) fn request<B>(shared: &Shared, method: Method, url: &PeerUrl, path: &
     *request.method_mut() = method;
     *request.uri_mut() = path.parse().unwrap_or_default();
     *request.headers_mut() = shared.headers.clone();
+    timeline::add(request.headers_mut(), shared.node.timeline());
     host(request.headers_mut(), url);
     request
 }
@@ -209,6 +213,7 @@ fn error_from_response(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> 
         (StatusCode::GONE | StatusCode::FORBIDDEN, _) => ExchangeError::Removed,
         (StatusCode::NOT_FOUND, _) => ExchangeError::NotFound,
         (StatusCode::PRECONDITION_FAILED, "incompatible version") => ExchangeError::IncompatibleVersion,
+        (StatusCode::PRECONDITION_FAILED, timeline::MISMATCH) => ExchangeError::TimelineMismatch,
         (StatusCode::PRECONDITION_FAILED, "cluster ID mismatch") => ExchangeError::ClusterMismatch {
             theirs: text(headers, &CLUSTER_ID).and_then(|id| id.parse().ok()),
         },

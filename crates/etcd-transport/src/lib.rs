@@ -3,7 +3,8 @@
 //!
 //! Each pair of members has two streams in each direction. While a stream is not open, messages are sent as
 //! separate requests. This crate also transfers databases, probes peers, and answers `/members` and
-//! `/version`. It rejects requests from other clusters, from removed members and from incompatible versions.
+//! `/version`. It rejects requests from other clusters and timelines, from removed members and from incompatible
+//! versions.
 //!
 //! It does not know Raft's rules, does not decide who is a member, and stores nothing. This is the task of
 //! the [`Node`].
@@ -28,6 +29,7 @@
 //! [`LeaseNode`] of [`lease_routes`] handles them.
 //!
 //! A process that is not a member yet uses [`PeerClient`] to ask members about their cluster.
+//! [`AutopilotClient`] and [`autopilot_routes`] carry the requests of `etcd-autopilot`, which Go's etcd does not have.
 //!
 //! # Encoding a stream
 //! ```
@@ -56,6 +58,7 @@ mod transport;
 mod codec;
 mod peer;
 
+mod autopilot;
 mod background;
 mod blocking;
 mod client;
@@ -71,10 +74,12 @@ mod promote;
 mod rate;
 mod same_cluster;
 mod shared;
+mod timeline;
 mod traffic;
 mod url;
 mod version;
 
+pub use autopilot::{AutopilotClient, AutopilotNode, autopilot_routes};
 pub use client::{FetchError, PeerClient, Versions};
 pub use codec::{DecodeError, Decoder, Encoder, StreamKind};
 pub use hash_kv::{HASH_KV_PATH, HashKvError, HashKvHeader, HashKvReply, PeerHashKvRequest};
@@ -86,6 +91,7 @@ pub use peer::{PeerFailure, PeerStatus};
 pub use port::port_options;
 pub use promote::{PROMOTE_PATH, PromoteError};
 pub use same_cluster::only_for_cluster;
+pub use timeline::TIMELINE_PATH;
 pub use traffic::{Appends, SendStats};
 pub use transport::Transport;
 pub use url::UrlError;

@@ -52,6 +52,7 @@ pub(crate) struct Metrics {
     received_bytes: Family<From, Counter>,
     received_failures: Family<From, Counter>,
     round_trip: Histograms<To>,
+    timeline_mismatch: Family<To, Gauge>,
     snapshot_send: Family<To, Counter>,
     snapshot_send_failures: Family<To, Counter>,
     snapshot_sending: Family<To, Gauge>,
@@ -72,6 +73,7 @@ pub(crate) struct PeerMetrics {
     pub(crate) received_bytes: Counter,
     pub(crate) received_failures: Counter,
     pub(crate) round_trip: Histogram,
+    pub(crate) timeline_mismatch: Gauge,
 }
 
 /// The metrics of snapshots to or from one peer.
@@ -94,6 +96,7 @@ impl Metrics {
             received_bytes: Family::default(),
             received_failures: Family::default(),
             round_trip: Family::new_with_constructor(round_trip_seconds),
+            timeline_mismatch: Family::default(),
             snapshot_send: Family::default(),
             snapshot_send_failures: Family::default(),
             snapshot_sending: Family::default(),
@@ -140,6 +143,11 @@ impl Metrics {
             "etcd_network_peer_round_trip_time_seconds",
             "Round-trip time to peers",
             self.round_trip.clone(),
+        );
+        registry.register(
+            "etcd_network_peer_timeline_mismatch",
+            "Whether a peer is refused because its data has another history",
+            self.timeline_mismatch.clone(),
         );
     }
 
@@ -193,6 +201,7 @@ impl Metrics {
             received_bytes: self.received_bytes.get_or_create_owned(&from),
             received_failures: self.received_failures.get_or_create_owned(&from),
             round_trip: self.round_trip.get_or_create_owned(&to),
+            timeline_mismatch: self.timeline_mismatch.get_or_create_owned(&to),
         }
     }
 

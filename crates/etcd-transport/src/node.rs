@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use etcd_membership::{ClusterId, Member, MemberId};
+use etcd_membership::{ClusterId, Member, MemberId, Timeline};
 use etcd_proto::raftpb::Message;
 
 /// The node did not accept messages.
@@ -32,6 +32,12 @@ pub trait Node: Send + Sync + 'static {
 
     /// Returns whether the member with this id was removed.
     fn is_removed(&self, id: MemberId) -> bool;
+
+    /// Returns the timeline of this member. No messages are exchanged with a peer whose timeline conflicts with it.
+    /// Called for each batch of messages, because it may become known while a stream is open.
+    fn timeline(&self) -> Timeline {
+        Timeline::default()
+    }
 
     /// Reports that a message to this peer was lost.
     fn report_unreachable(&self, id: MemberId);

@@ -8,6 +8,7 @@ use etcd_apply::records::{self, Record};
 use etcd_bootstrap::InitialCluster;
 use etcd_consensus::bootstrap;
 use etcd_convert::Database;
+use etcd_membership::Timeline;
 use etcd_mvcc::{bump_rows, parse_row_key};
 use etcd_proto::raftpb::ConfState;
 use etcd_proto::walpb;
@@ -45,6 +46,8 @@ pub(crate) fn restore(backup: Database, bump: u64, target: &Target<'_>) -> Resul
     let staged = data_dir.stage(target.wal_dir)?;
     let (index, conf_state) = write_log(&staged, target.cluster)?;
     let compression = backup.compression();
+    let timeline = Timeline::starting_from(etcd_snapshot::restored_origin(&backup, bump)?);
+    etcd_snapshot::write_timeline(&staged.paths.snap, timeline).context("cannot write the timeline")?;
     let mut content = etcd_snapshot::restored(backup)?;
     for member in &target.cluster.members {
         content.put(records::member(member));

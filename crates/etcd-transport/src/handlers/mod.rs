@@ -24,6 +24,7 @@ use http::header::{ALLOW, CONTENT_TYPE, HeaderName};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 
 use crate::identity::{CLUSTER_ID, PEER_URLS, SERVER_FROM, insert, text};
+use crate::timeline;
 use crate::transport::Inner;
 use crate::version::compatible;
 
@@ -70,22 +71,27 @@ impl Port {
         Err(response)
     }
 
-    /// Rejects a sender of another cluster or with an incompatible version.
+    /// Rejects a sender of another cluster or timeline, or with an incompatible version.
     ///
     /// # Source
     /// etcd `server/etcdserver/api/rafthttp/http.go`, `checkClusterCompatibilityFromHeader`.
     fn check(&self, headers: &HeaderMap) -> Result<(), Refused> {
         let shared = &self.inner.shared;
+        let cluster = text(headers, &CLUSTER_ID);
         let reason = if !compatible(&shared.identity, headers) {
             tracing::debug!(from = text(headers, &SERVER_FROM), "failed version compatibility check");
             "incompatible version"
-        } else {
-            let theirs = text(headers, &CLUSTER_ID);
-            if theirs == Some(shared.identity.cluster.to_string().as_str()) {
-                return Ok(());
-            }
-            shared.refused_cluster(sender(headers), theirs.and_then(|id| id.parse().ok()));
+        } else if cluster != Some(shared.identity.cluster.to_string().as_str()) {
+            shared.refused_cluster(sender(headers), cluster.and_then(|id| id.parse().ok()));
             "cluster ID mismatch"
+        } else if shared.node.timeline().conflicts_with(timeline::of(headers))
+            // The caller refuses a removed member in a way that stops it. Otherwise, the old members could keep serving
+            // beside a forced new cluster.
+            && !sender(headers).is_some_and(|id| shared.node.is_removed(id))
+        {
+            timeline::MISMATCH
+        } else {
+            return Ok(());
         };
         Err(Box::new(self.identified(error(StatusCode::PRECONDITION_FAILED, reason))))
     }

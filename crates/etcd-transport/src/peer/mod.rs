@@ -152,6 +152,7 @@ impl Peer {
         self.msgapp.close();
         self.message.close();
         self.metrics.active.set(0);
+        self.metrics.timeline_mismatch.set(0);
         info!(peer_id = %self.id, "stopped remote peer");
     }
 

@@ -7,8 +7,9 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use etcd_failpoints::Failpoint;
+use etcd_membership::Timeline;
 use etcd_proto::raftpb::Message;
-use http::{HeaderMap, Method, StatusCode};
+use http::{HeaderMap, Method, Response, StatusCode};
 use http_body::Body as _;
 use http_body_util::Empty;
 use hyper::body::Incoming;
@@ -21,6 +22,7 @@ use crate::codec::{DecodeError, Decoder, StreamKind};
 use crate::exchange::{Exchange, ExchangeError, describe_error, request};
 use crate::identity::RAFT_TO;
 use crate::node::ReceiveError;
+use crate::timeline;
 use crate::url::PeerUrl;
 use crate::version::has_streams;
 
@@ -41,6 +43,8 @@ enum ReadError {
     Decode(DecodeError),
     #[error("{0}")]
     Receive(ReceiveError),
+    #[error("{}", ExchangeError::TimelineMismatch)]
+    TimelineMismatch,
 }
 
 /// Keeps one stream from the peer open until the peer is stopped.
@@ -48,7 +52,9 @@ pub(super) async fn run(peer: Arc<Peer>, kind: StreamKind) {
     let mut refusals = RejectionLog::default();
     loop {
         let url = peer.urls.pick();
-        match open(&peer, kind, &url).await {
+        let stream = open(&peer, kind, &url).await;
+        peer.metrics.timeline_mismatch.set(matches!(stream, Err(ExchangeError::TimelineMismatch)).into());
+        match stream {
             Ok(mut stream) => {
                 peer.status.activate();
                 info!(peer_id = %peer.id, stream = kind.name(), url = %url, "established TCP streaming connection with remote peer");
@@ -94,7 +100,7 @@ async fn open(peer: &Peer, kind: StreamKind, url: &PeerUrl) -> Result<Stream, Ex
     }
     check_version(response.headers())?;
     let decoder = Decoder::new(kind, peer.shared.identity.member, peer.id, peer.options().max_message_bytes);
-    Ok(Stream::new(exchange, response.into_body(), decoder, kind, patience))
+    Ok(Stream::new(exchange, response, decoder, kind, patience))
 }
 
 fn check_version(headers: &HeaderMap) -> Result<(), ExchangeError> {
@@ -104,6 +110,8 @@ fn check_version(headers: &HeaderMap) -> Result<(), ExchangeError> {
 struct Stream {
     exchange: Exchange<Empty<Bytes>>,
     body: Incoming,
+    /// The timeline of the peer when the stream was opened.
+    timeline: Timeline,
     decoder: Decoder,
     kind: StreamKind,
     /// Ticks at half of the time that the peer may be silent.
@@ -116,14 +124,15 @@ struct Stream {
 impl Stream {
     fn new(
         exchange: Exchange<Empty<Bytes>>,
-        body: Incoming,
+        response: Response<Incoming>,
         decoder: Decoder,
         kind: StreamKind,
         read_timeout: Duration,
     ) -> Self {
         let mut silence = interval(read_timeout / 2);
         silence.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        Self { exchange, body, decoder, kind, silence, silent: 0, received: 0 }
+        let (timeline, body) = (timeline::of(response.headers()), response.into_body());
+        Self { exchange, body, timeline, decoder, kind, silence, silent: 0, received: 0 }
     }
 
     /// Passes messages to the node until the stream ends.
@@ -135,6 +144,9 @@ impl Stream {
             peer.metrics.received_bytes.inc_by(received);
             if etcd_failpoints::try_reach(Failpoint::RaftDropHeartbeat).is_err() {
                 messages.clear();
+            }
+            if peer.node().timeline().conflicts_with(self.timeline) {
+                return ReadError::TimelineMismatch;
             }
             if !messages.is_empty() {
                 if self.kind == StreamKind::MsgApp {

@@ -8,6 +8,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Instant;
 
 use bytes::Bytes;
+use etcd_membership::Timeline;
 use etcd_proto::raftpb::Message;
 use http_body::{Body, Frame};
 use tokio::time::{Interval, MissedTickBehavior, interval};
@@ -23,6 +24,8 @@ const BATCH: usize = 256 << 10;
 pub(crate) struct StreamBody {
     peer: Arc<Peer>,
     kind: StreamKind,
+    /// The timeline of the peer when it opened the stream.
+    timeline: Timeline,
     generation: u64,
     encoder: Encoder,
     batch: VecDeque<Message>,
@@ -34,12 +37,12 @@ pub(crate) struct StreamBody {
 impl StreamBody {
     /// Attaches a new connection to the peer's queue. It replaces the previous one. Returns `None` if the
     /// peer is being removed.
-    pub(crate) fn attach(peer: Arc<Peer>, kind: StreamKind) -> Option<Self> {
+    pub(crate) fn attach(peer: Arc<Peer>, kind: StreamKind, timeline: Timeline) -> Option<Self> {
         let generation = peer.attach(kind)?;
         let mut heartbeat = interval(peer.options().read_timeout / 3);
         heartbeat.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let (encoder, batch) = (Encoder::new(kind), VecDeque::new());
-        Some(Self { peer, kind, generation, encoder, batch, since: Instant::now(), heartbeat })
+        Some(Self { peer, kind, timeline, generation, encoder, batch, since: Instant::now(), heartbeat })
     }
 
     /// Encodes messages of the batch until it is empty, or there is enough data for one write.
@@ -82,6 +85,9 @@ impl Body for StreamBody {
                         this.encoder.heartbeat();
                     }
                 }
+            }
+            if this.peer.node().timeline().conflicts_with(this.timeline) {
+                return Poll::Ready(None);
             }
             this.encode();
         }

@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, clippy::print_stderr, reason = "helpers of tests, outside of test functions")]
 
 mod abuse;
+mod autopilot;
 mod client;
 mod delivery;
 mod go_peer;
@@ -11,4 +12,5 @@ mod leases;
 mod raw;
 mod snapshots;
 mod support;
+mod timelines;
 mod untrusted;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use etcd_http::{Routes, Workers, serve};
-use etcd_membership::{ClusterId, Member, MemberId};
+use etcd_membership::{ClusterId, Member, MemberId, Timeline};
 use etcd_proto::raftpb::{Entry, Message, MessageType, Snapshot, SnapshotMetadata};
 use etcd_transport::{Identity, Node, Options, ReceiveError, Transport, port_options};
 use parking_lot::Mutex;
@@ -39,6 +39,7 @@ pub(crate) struct Notes {
 pub(crate) struct Recorder {
     pub(crate) notes: Mutex<Notes>,
     pub(crate) removed: Mutex<HashSet<u64>>,
+    pub(crate) timeline: Mutex<Timeline>,
     /// If set, no messages are accepted.
     pub(crate) blocked: Mutex<bool>,
     /// If set, storing a database fails after this many bytes.
@@ -98,6 +99,10 @@ impl Node for Recorder {
 
     fn is_removed(&self, id: MemberId) -> bool {
         self.removed.lock().contains(&id.get())
+    }
+
+    fn timeline(&self) -> Timeline {
+        *self.timeline.lock()
     }
 
     fn report_unreachable(&self, id: MemberId) {
@@ -255,6 +260,16 @@ impl TestMember {
             }
         };
         tokio::time::timeout(DEADLINE, wait).await.expect("streams did not open");
+    }
+
+    /// Waits until the metrics have this line.
+    pub(crate) async fn has_metric(&self, line: &str) {
+        let wait = async {
+            while !self.metrics().lines().any(|metric| metric == line) {
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::time::timeout(DEADLINE, wait).await.unwrap_or_else(|_| panic!("waited in vain for {line}"));
     }
 
     pub(crate) fn metrics(&self) -> String {

@@ -6,6 +6,7 @@ mod life;
 mod recovery;
 mod refusals;
 mod sequences;
+mod timelines;
 mod under_load;
 
 use etcd_it::{DEADLINE, Server};

@@ -28,7 +28,7 @@ fn short_logs(go: &Path, count: usize, catch_up: usize) -> Vec<String> {
 }
 
 /// Runs `etcdutl convert` on a stopped member.
-fn convert(cluster: &Mixed, index: usize, to: &str) {
+pub(crate) fn convert(cluster: &Mixed, index: usize, to: &str) {
     let data_dir = &cluster.spec(index).data_dir;
     let output =
         Command::new(etcdutl()).args(["convert", "--to", to, "--data-dir"]).arg(data_dir).output().unwrap();

@@ -1,0 +1,130 @@
+//! The file with the timeline of a database, and the origin of a restored one.
+//!
+//! The timeline is not a row. Members of Go's etcd would lack that row, so their hash would differ, and they would
+//! copy an outdated one to restored clusters.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
+
+use etcd_membership::{OriginId, Timeline};
+use etcd_storage::Bucket;
+
+use crate::{CopyError, Rows};
+
+/// The name of the file. It has one line, the text of a [`Timeline`].
+const FILE: &str = "timeline";
+
+/// Reads the timeline of the database in `snap_dir`. Without a file, it is unknown.
+///
+/// # Errors
+/// If the file cannot be read, or `InvalidData` if it is damaged.
+pub fn read_timeline(snap_dir: &Path) -> io::Result<Timeline> {
+    match fs::read_to_string(snap_dir.join(FILE)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Timeline::default()),
+        text => text?.trim_end().parse().map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error)),
+    }
+}
+
+/// Replaces the timeline of the database in `snap_dir` atomically, and syncs it. An unknown one removes the file.
+///
+/// # Errors
+/// If the file cannot be written.
+pub fn write_timeline(snap_dir: &Path, timeline: Timeline) -> io::Result<()> {
+    let path = snap_dir.join(FILE);
+    if timeline == Timeline::default() {
+        match fs::remove_file(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            removed => removed?,
+        }
+    } else {
+        let unfinished = path.with_extension("unfinished");
+        let mut file =
+            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished)?;
+        file.write_all(format!("{timeline}\n").as_bytes())?;
+        file.sync_all()?;
+        fs::rename(&unfinished, &path)?;
+    }
+    File::open(snap_dir)?.sync_all()
+}
+
+/// Returns the origin of a cluster that is restored from `backup`, with its revision increased by `bump`.
+///
+/// It depends on the newest change of a key, the ids of the leases, and the revision of users and roles. Other rows
+/// can differ between members with the same data, for example during a compaction. Their backups must still fit
+/// together. The result must never change: members may be restored with different releases.
+///
+/// # Errors
+/// If the backup cannot be read.
+pub fn restored_origin(backup: &dyn Rows, bump: u64) -> Result<OriginId, CopyError> {
+    let mut fingerprint = Vec::new();
+    backup.read(Bucket::KEY.name(), &mut |revision, change| {
+        fingerprint.clear();
+        fingerprint.extend_from_slice(revision);
+        fingerprint.extend_from_slice(change);
+        Ok(())
+    })?;
+    backup.read(Bucket::LEASE.name(), &mut |id, _| {
+        fingerprint.extend_from_slice(id);
+        Ok(())
+    })?;
+    // Go's etcd stores the first revision, 1, before there are users.
+    let auth_revision = backup.get_number(Bucket::AUTH, b"authRevision")?.unwrap_or(1);
+    fingerprint.extend(auth_revision.to_be_bytes());
+    fingerprint.extend(bump.to_be_bytes());
+    Ok(OriginId::derive(&fingerprint))
+}
+
+#[cfg(test)]
+mod tests {
+    use etcd_storage::{Batch, Options, Storage};
+
+    use super::*;
+
+    type Row = (Bucket, &'static str, &'static str);
+
+    fn origin(rows: &[Row], bump: u64) -> OriginId {
+        let directory = tempfile::tempdir().unwrap();
+        let storage = Storage::open(Options::new(directory.path().join("db"))).unwrap();
+        let mut batch = Batch::new(1);
+        for (bucket, key, value) in rows {
+            batch.put(*bucket, *key, *value);
+        }
+        storage.write(batch).unwrap();
+        restored_origin(&storage.snapshot().unwrap(), bump).unwrap()
+    }
+
+    #[test]
+    fn backups_have_the_same_origin_if_they_have_the_same_data() {
+        let rows = [(Bucket::KEY, "2", "new"), (Bucket::LEASE, "7", "ttl")];
+        let expected = origin(&rows, 0);
+        assert_eq!(expected, OriginId::derive(b"2new7\0\0\0\0\0\0\0\x01\0\0\0\0\0\0\0\0"));
+        assert_ne!(origin(&rows, 1000), expected);
+        for (row, is_same) in [
+            ((Bucket::KEY, "1", "not compacted yet"), true),
+            ((Bucket::LEASE, "7", "checkpoint"), true),
+            ((Bucket::META, "term", "9"), true),
+            ((Bucket::AUTH, "authRevision", "\0\0\0\0\0\0\0\x01"), true),
+            ((Bucket::AUTH, "authRevision", "\0\0\0\0\0\0\0\x02"), false),
+            ((Bucket::KEY, "2", "other"), false),
+            ((Bucket::KEY, "3", "new"), false),
+            ((Bucket::LEASE, "8", "ttl"), false),
+        ] {
+            assert_eq!(origin(&[rows[0], rows[1], row], 0) == expected, is_same, "{row:?}");
+        }
+    }
+
+    #[test]
+    fn the_file_is_replaced_and_removed() {
+        let directory = tempfile::tempdir().unwrap();
+        let snap_dir = directory.path();
+        for text in ["/", "0/", "0/ab", "/"] {
+            write_timeline(snap_dir, text.parse().unwrap()).unwrap();
+            assert_eq!(read_timeline(snap_dir).unwrap().to_string(), text);
+        }
+        assert_eq!(fs::read_dir(snap_dir).unwrap().count(), 0);
+        fs::write(snap_dir.join(FILE), "damaged").unwrap();
+        assert_eq!(read_timeline(snap_dir).unwrap_err().kind(), io::ErrorKind::InvalidData);
+    }
+}
