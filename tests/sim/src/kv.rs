@@ -53,7 +53,8 @@ impl Kv {
     }
 }
 
-fn digest(before: u64, entry: &raftpb::Entry) -> u64 {
+/// Returns the digest of a history that continues with `entry`.
+pub(crate) fn digest(before: u64, entry: &raftpb::Entry) -> u64 {
     const PRIME: u64 = 0x0100_0000_01b3;
     let head = [entry.index, entry.term, entry.r#type.unsigned_abs().into()];
     let numbers = head.into_iter().chain(entry.data.iter().map(|byte| u64::from(*byte)));

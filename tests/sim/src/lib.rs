@@ -9,6 +9,8 @@
 //! [`live`] simulates months and years of one cluster. Troubles are hours apart, and the quiet time between them is jumped
 //! over. The module `rest` explains why the result is the same.
 //!
+//! [`autopilot`] simulates clusters that change their members by themselves.
+//!
 //! [`checks`] describes what is checked. A failing seed panics, and can be repeated.
 //!
 //! ```
@@ -16,6 +18,7 @@
 //! assert!(summary.applied > 3);
 //! ```
 
+pub mod autopilot;
 mod chaos;
 pub mod checks;
 mod disk_steps;

@@ -345,6 +345,6 @@ impl World {
 }
 
 #[expect(clippy::print_stdout, reason = "the user requests a trace with an environment variable")]
-fn println_traced(now: u64, what: &str) {
+pub(crate) fn println_traced(now: u64, what: &str) {
     println!("{now:5} {what}");
 }
