@@ -98,6 +98,12 @@ pub fn inspect_with(
     let exit_code = if values.has_bad_arguments { 2 } else { 1 };
     let Checked { config, notices, errors } = finish(values)?;
     show_derived(&config, &mut settings);
+    // With an autopilot, the token admits new members.
+    let is_secret =
+        |setting: &&mut Setting| config.has_autopilot() && setting.name == "initial-cluster-token";
+    for setting in settings.iter_mut().filter(is_secret) {
+        "***".clone_into(&mut setting.value);
+    }
     let exit_code = if errors.is_empty() { 0 } else { exit_code };
     Ok(Some(Inspection { settings, config, notices, errors, exit_code }))
 }

@@ -202,6 +202,7 @@ impl Layers {
         let figment = self.layers.iter().cloned().fold(bottom, Figment::merge);
         let mut config: Config = figment.extract().map_err(Box::new)?;
         config.discovery = figment.extract().map_err(Box::new)?;
+        config.autopilot = figment.extract().map_err(Box::new)?;
         config.client_tls = figment.extract().map_err(Box::new)?;
         config.peer_tls = figment.extract().map_err(Box::new)?;
         config.tracing = figment.extract().map_err(Box::new)?;

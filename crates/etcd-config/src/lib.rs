@@ -48,7 +48,8 @@ mod yaml;
 
 pub use compaction::AutoCompaction;
 pub use config::{
-    ClientTls, ClusterState, Config, Discovery, LogFormat, LogLevel, PeerTls, Secret, Tracing, V2Proxy,
+    Autopilot, ClientTls, ClusterState, Config, Discovery, LogFormat, LogLevel, PeerTls, Secret, Tracing,
+    V2Proxy,
 };
 pub use duration::{parse as parse_duration, show as show_duration};
 pub use inspect::{Inspection, Setting, Source, inspect, inspect_with};

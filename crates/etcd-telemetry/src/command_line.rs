@@ -5,8 +5,9 @@ pub fn command_line() -> Vec<String> {
     without_secrets(std::env::args())
 }
 
-/// Flags whose values can contain a password.
-const SECRET_FLAGS: [&str; 3] = ["discovery-password", "discovery-user", "discovery-proxy"];
+/// Flags whose values can contain a password. The cluster token is one for the autopilot.
+const SECRET_FLAGS: [&str; 4] =
+    ["discovery-password", "discovery-user", "discovery-proxy", "initial-cluster-token"];
 
 fn without_secrets(arguments: impl Iterator<Item = String>) -> Vec<String> {
     let mut is_value = false;

@@ -1,11 +1,12 @@
 //! Groups of fields. Each field is named after its flag, without the group's prefix.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::Deserialize;
 
 use super::Secret;
-use super::fields::nanos;
+use super::fields::{nanos, optional_path};
 
 /// Flags that begin with `discovery`.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -67,6 +68,23 @@ pub struct Discovery {
     /// DNS: name server as `host:port`. If empty, the system's name servers are used.
     #[serde(rename = "discovery-srv-nameserver")]
     pub srv_nameserver: String,
+}
+
+/// Flags of the autopilot. They only have an effect with [`Config::has_autopilot`](crate::Config::has_autopilot).
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Autopilot {
+    /// Number of voters. It is not checked yet, because a number from the file has the same rules.
+    pub cluster_size: u64,
+    /// File with the number of voters, instead of `cluster_size`.
+    #[serde(deserialize_with = "optional_path")]
+    pub cluster_size_file: Option<PathBuf>,
+    /// Time after which a silent voter may be replaced by a learner; 0 means never.
+    #[serde(deserialize_with = "nanos")]
+    pub remove_dead_after: Duration,
+    /// Time for which a learner must keep up before it votes.
+    #[serde(deserialize_with = "nanos")]
+    pub stabilization_time: Duration,
 }
 
 /// TLS on the client port. Paths may be empty.

@@ -5,7 +5,7 @@ mod groups;
 mod secret;
 
 pub use fields::{ClusterState, LogFormat, LogLevel};
-pub use groups::{ClientTls, Discovery, PeerTls, Tracing, V2Proxy};
+pub use groups::{Autopilot, ClientTls, Discovery, PeerTls, Tracing, V2Proxy};
 pub use secret::Secret;
 
 use std::collections::BTreeSet;
@@ -120,6 +120,9 @@ pub struct Config {
     /// All discovery flags.
     #[serde(skip)]
     pub discovery: Discovery,
+    /// The flags of the autopilot.
+    #[serde(skip)]
+    pub autopilot: Autopilot,
     /// Whether to refuse membership changes that would lose the quorum.
     pub strict_reconfig_check: bool,
     /// Whether a member checks that it can win before it starts an election.
@@ -224,6 +227,11 @@ impl Config {
     /// Returns whether the flag was set, on the command line, in the environment or in the file.
     pub fn is_set(&self, flag: &str) -> bool {
         self.explicit.contains(flag)
+    }
+
+    /// Returns whether the autopilot manages the membership, which it does if a size is given.
+    pub fn has_autopilot(&self) -> bool {
+        self.is_set("cluster-size") || self.autopilot.cluster_size_file.is_some()
     }
 
     /// Returns the election timeout in ticks. A tick is the time between two heartbeats.

@@ -1,7 +1,7 @@
 //! Flags for clustering: how to find the cluster, and how members work together.
 
 use super::spec::FlagSpec;
-use super::spec::Kind::{Bool, Checked, Choice, Choices, Duration, Set, Text, Urls};
+use super::spec::Kind::{Bool, Checked, Choice, Choices, Duration, Set, Text, Uint, Urls};
 
 const fn flag(name: &'static str, kind: super::Kind, default: &'static str, help: &'static str) -> FlagSpec {
     FlagSpec::new(name, kind, default, help)
@@ -91,6 +91,30 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         Text,
         "",
         "DNS discovery: name server as host:port; empty for the system's name servers. Not a flag of etcd.",
+    ),
+    flag(
+        "cluster-size",
+        Uint,
+        "0",
+        "Autopilot: number of voters (odd). Members then found, join and resize the cluster by themselves; off if not set. Not a flag of etcd.",
+    ),
+    flag(
+        "cluster-size-file",
+        Text,
+        "",
+        "Autopilot: file with the number of voters, instead of --cluster-size; it may change while the member runs. Not a flag of etcd.",
+    ),
+    flag(
+        "remove-dead-after",
+        Duration,
+        "0s",
+        "Autopilot: time after which a waiting learner takes the place of a silent voter; 0 means never. Not a flag of etcd.",
+    ),
+    flag(
+        "stabilization-time",
+        Duration,
+        "10s",
+        "Autopilot: time for which a learner must keep up before it votes; the autopilot's other times scale with it. Not a flag of etcd.",
     ),
     flag("strict-reconfig-check", Bool, "true", "Refuse membership changes that would lose the quorum."),
     flag(

@@ -4,9 +4,12 @@
 
 mod urls;
 
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
 use etcd_go_syntax::Quoted;
 
-use crate::config::Config;
+use crate::config::{Autopilot, Config};
 use crate::{duration, gates};
 
 /// Invalid words, by flag.
@@ -32,6 +35,7 @@ pub(crate) fn check(config: &Config, late: &LateWords) -> Vec<String> {
     }
     features(config, &mut errors);
     tls(config, late, &mut errors);
+    autopilot(config, &mut errors);
     errors
 }
 
@@ -166,5 +170,30 @@ fn tls(config: &Config, late: &LateWords, errors: &mut Vec<String>) {
     let made = config.client_tls.auto_tls || config.peer_tls.auto_tls;
     if made && config.self_signed_cert_validity == 0 {
         errors.push("selfSignedCertValidity is invalid,it should be greater than 0".to_owned());
+    }
+}
+
+fn autopilot(config: &Config, errors: &mut Vec<String>) {
+    const STABILIZATION: RangeInclusive<Duration> = Duration::from_millis(100)..=Duration::from_secs(3600);
+    if !config.has_autopilot() {
+        let idle = ["remove-dead-after", "stabilization-time"].into_iter().filter(|flag| config.is_set(flag));
+        errors.extend(idle.map(|flag| format!("--{flag} requires --cluster-size or --cluster-size-file")));
+        return;
+    }
+    let Autopilot { cluster_size_file, remove_dead_after, stabilization_time, .. } = &config.autopilot;
+    if config.is_set("cluster-size") && cluster_size_file.is_some() {
+        errors.push("--cluster-size and --cluster-size-file exclude each other".to_owned());
+    }
+    let stabilization = duration::show(*stabilization_time);
+    if !STABILIZATION.contains(stabilization_time) {
+        errors.push(format!("--stabilization-time must be between 100ms and 1h (set to {stabilization})"));
+    }
+    if !remove_dead_after.is_zero() && remove_dead_after < stabilization_time {
+        errors.push(format!(
+            "--remove-dead-after must be 0 or at least --stabilization-time ({stabilization})"
+        ));
+    }
+    if config.max_learners == 0 {
+        errors.push("--max-learners must be >0 with a cluster size: new members join as learners".to_owned());
     }
 }

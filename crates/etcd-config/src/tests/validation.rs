@@ -325,3 +325,30 @@ fn a_program_without_the_v2_api_refuses_to_serve_it() {
         assert_eq!(support::missing_v2(is_wanted, is_built_in).is_some(), is_refused);
     }
 }
+
+#[test]
+fn the_autopilot_needs_one_size_and_usable_times() {
+    assert!(!accept(&[], &[]).0.has_autopilot());
+    assert!(accept(&["--cluster-size-file=size"], &[]).0.has_autopilot());
+    assert!(accept(&["--cluster-size=3", "--remove-dead-after=24h"], &[]).0.has_autopilot());
+    check(
+        &["--remove-dead-after=1h"],
+        &["--remove-dead-after requires --cluster-size or --cluster-size-file"],
+    );
+    check(
+        &["--cluster-size=3", "--cluster-size-file=size"],
+        &["--cluster-size and --cluster-size-file exclude each other"],
+    );
+    check(
+        &["--cluster-size=3", "--stabilization-time=0s"],
+        &["--stabilization-time must be between 100ms and 1h (set to 0s)"],
+    );
+    check(
+        &["--cluster-size=3", "--remove-dead-after=9s"],
+        &["--remove-dead-after must be 0 or at least --stabilization-time (10s)"],
+    );
+    check(
+        &["--cluster-size=3", "--max-learners=0"],
+        &["--max-learners must be >0 with a cluster size: new members join as learners"],
+    );
+}
