@@ -56,14 +56,25 @@ pub(crate) async fn join<R: Registry>(
     retry.succeeded();
     info!(member_id = own, service = registry.address(), "registered with the discovery service");
 
-    let mut progress = Progress::new(own.clone());
+    let first = wait_until_full(registry, &mut retry, &own).await?;
+    let size = first.len();
+    DiscoveredCluster::new(token, local, &cluster_members(first, size, &own)?)
+}
+
+/// Waits until enough members have registered, and returns the first ones. `own` is the id of this member.
+pub(crate) async fn wait_until_full<R: Registry>(
+    registry: &mut R,
+    retry: &mut Retry,
+    own: &str,
+) -> Result<Vec<Entry>, DiscoveryError> {
+    let mut progress = Progress::new(own.to_owned());
     let mut known = 0;
     loop {
-        let (size, entries, position) = read_state(registry, &mut retry, Phase::Waiting).await?;
-        let first = cluster_members(entries, size, &own)?;
+        let (size, mut first, position) = read_state(registry, retry, Phase::Waiting).await?;
+        first.truncate(size);
         progress.log(size, &first);
         if first.len() == size {
-            return DiscoveredCluster::new(token, local, &first);
+            return Ok(first);
         }
         let news = first.len() != known;
         known = first.len();
@@ -77,7 +88,7 @@ pub(crate) async fn join<R: Registry>(
 }
 
 /// Reads size and members, and retries after temporary failures.
-async fn read_state<R: Registry>(
+pub(crate) async fn read_state<R: Registry>(
     registry: &mut R,
     retry: &mut Retry,
     phase: Phase,

@@ -7,6 +7,7 @@
 //!
 //! - [`join_v2`]: the service is a URL with etcd's v2 keys API.
 //! - [`join_v3`]: the service is an etcd cluster with the v3 API.
+//! - [`seeds_v2`], [`seeds_v3`]: the same for a member that only needs addresses. A full token is no error for it.
 //!
 //! # Invariants
 //! - All members of a token get the same [`DiscoveredCluster`], or an error.
@@ -39,6 +40,7 @@ mod error;
 mod join;
 mod progress;
 mod retry;
+mod seeds;
 mod sleeper;
 #[cfg(test)]
 mod tests;
@@ -58,8 +60,9 @@ pub use etcd_tls::{Options as TlsOptions, Pair, Tls};
 
 pub use entry::DiscoveredCluster;
 pub use error::DiscoveryError;
+pub use seeds::{Seeds, Seeker};
 pub use sleeper::{Sleeper, TokioSleeper};
 #[cfg(feature = "v2")]
-pub use v2::{V2Options, join_v2};
+pub use v2::{V2Options, join_v2, seeds_v2};
 #[cfg(feature = "v3")]
-pub use v3::{V3Options, join_v3};
+pub use v3::{V3Options, join_v3, seeds_v3};

@@ -9,7 +9,8 @@ use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::shorten;
 use crate::join::{Registry, join, parse_size};
 use crate::retry::Failure;
-use crate::{DiscoveryError, Sleeper};
+use crate::seeds::find_seeds;
+use crate::{DiscoveryError, MemberId, Seeker, Sleeper};
 
 /// Pauses that take no time and are recorded.
 #[derive(Debug, Default)]
@@ -214,4 +215,32 @@ fn an_error_of_the_service_is_one_short_line() {
     assert_eq!(said("Key not found"), "100: Key not found (/t) [7]");
     assert_eq!(said(r"a\nb"), "100: a b (/t) [7]");
     assert!(said(&"x".repeat(1 << 16)).chars().count() < 150);
+}
+
+/// Looks for seeds as `infra0` with this id. Returns the number of seeds, and whether the id is among them.
+async fn seek(table: &mut Table, id: u64, may_register: bool) -> (usize, bool) {
+    let peer_urls = &urls("http://10.0.1.10:2380");
+    let seeker = Seeker { id: MemberId::new(id), name: "infra0", peer_urls, may_register };
+    let sleeper: Arc<dyn Sleeper> = Arc::new(NoSleep::default());
+    let seeds = find_seeds(table, "token", seeker, &sleeper).await.unwrap();
+    (seeds.members.len(), seeds.has_seeker)
+}
+
+#[tokio::test]
+async fn a_full_token_is_only_read_and_knows_who_has_filled_it() {
+    let mut table = Table { size: "3", arriving: others(2), ..Table::default() };
+    assert_eq!(seek(&mut table, 0xa, true).await, (3, true));
+    assert_eq!(seek(&mut table, 0xa, true).await, (3, true), "after a restart");
+    assert_eq!(seek(&mut table, 0xb, true).await, (3, false), "after the loss of its data");
+    assert_eq!(table.clock, 3, "one registration for each member");
+}
+
+#[tokio::test]
+async fn a_seeker_takes_no_place_beside_its_former_self_or_without_permission() {
+    let mut table = Table { size: "3", arriving: others(2), ..Table::default() };
+    table.put("a", "infra0=http://10.0.1.10:2380");
+    assert_eq!(seek(&mut table, 0xb, true).await, (3, false));
+
+    let mut table = Table { size: "3", arriving: others(3), ..Table::default() };
+    assert_eq!(seek(&mut table, 0xb, false).await, (3, false));
 }

@@ -8,10 +8,12 @@
 //! With a suffix `foo` the services are `_etcd-server-ssl-foo` and so on.
 //!
 //! - [`find_members`]: finds the initial members of a cluster, including the calling member.
+//! - [`find_seeds`]: lists the peer URLs as they are at the moment.
 //! - [`find_endpoints`]: finds the client endpoints of a cluster.
 //!
 //! # Invariants
-//! - All members get the same set of URLs, or an error: if a target cannot be resolved, it is not skipped.
+//! - With [`find_members`], all members get the same set of URLs, or an error: if a target cannot be resolved,
+//!   it is not skipped.
 //! - The number of records in an answer and the duration of every call are limited.
 //!
 //! ```no_run
@@ -30,6 +32,7 @@
 mod endpoints;
 mod error;
 mod members;
+mod seeds;
 mod service;
 mod target;
 
@@ -39,4 +42,5 @@ pub mod fuzz;
 pub use endpoints::{Endpoint, find_endpoints, find_ranked_endpoints};
 pub use error::DnsError;
 pub use members::{DiscoveredCluster, Options, find_members};
+pub use seeds::find_seeds;
 pub use target::Target;

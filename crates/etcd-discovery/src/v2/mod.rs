@@ -21,6 +21,7 @@ use crate::entry::{DiscoveredCluster, Entry, Local};
 use crate::error::{DiscoveryError, shorten};
 use crate::join::{Registry, join, parse_size};
 use crate::retry::Failure;
+use crate::seeds::{Seeds, Seeker, find_seeds};
 
 const KEY_NOT_FOUND: u32 = 100;
 const NODE_EXISTS: u32 = 105;
@@ -43,9 +44,18 @@ pub async fn join_v2(
     peer_urls: &Urls,
 ) -> Result<DiscoveredCluster, DiscoveryError> {
     let local = Local::new(name, peer_urls, &options.url)?;
-    let http = Http::new(options)?;
-    let mut registry = V2 { http, wait_timeout: options.wait_timeout, may_be_registered: false };
-    join(&mut registry, &options.url, &local, &options.sleeper).await
+    join(&mut V2::new(options)?, &options.url, &local, &options.sleeper).await
+}
+
+/// Returns the members of a v2 token, and registers `seeker` first if it may and if there is a place.
+///
+/// Waits without a limit until the service responds and the token is full. Cancel safety: the service keeps the
+/// registration, and a later call with the same id finds it.
+///
+/// # Errors
+/// [`DiscoveryError`] if the token or its entries are not valid.
+pub async fn seeds_v2(options: &V2Options, seeker: Seeker<'_>) -> Result<Seeds, DiscoveryError> {
+    find_seeds(&mut V2::new(options)?, &options.url, seeker, &options.sleeper).await
 }
 
 struct V2 {
@@ -117,6 +127,10 @@ impl Registry for V2 {
 }
 
 impl V2 {
+    fn new(options: &V2Options) -> Result<Self, DiscoveryError> {
+        Ok(Self { http: Http::new(options)?, wait_timeout: options.wait_timeout, may_be_registered: false })
+    }
+
     /// Waits until the server knows the registration. The registration was already successful, so errors are
     /// ignored.
     async fn confirm(&self, id: &str, created_index: u64) {

@@ -25,6 +25,7 @@ use crate::entry::{DiscoveredCluster, Entry, Local, check};
 use crate::error::{DiscoveryError, shorten};
 use crate::join::{Registry, join, parse_size};
 use crate::retry::Failure;
+use crate::seeds::{Seeds, Seeker, find_seeds};
 
 /// Registers with a v3 discovery service, and waits for the other members.
 ///
@@ -39,10 +40,18 @@ pub async fn join_v3(
     peer_urls: &Urls,
 ) -> Result<DiscoveredCluster, DiscoveryError> {
     let local = Local::new(name, peer_urls, &options.token)?;
-    let service = Service::new(options)?;
-    let keys = Keys { prefix: format!("/_etcd/registry/{}/", options.token) };
-    let mut registry = V3 { service, keys, wait_timeout: options.wait_timeout };
-    join(&mut registry, &options.token, &local, &options.sleeper).await
+    join(&mut V3::new(options)?, &options.token, &local, &options.sleeper).await
+}
+
+/// Returns the members of a v3 token, and registers `seeker` first if it may and if there is a place.
+///
+/// Waits without a limit until the service responds and the token is full. Cancel safety: the service keeps the
+/// registration, and a later call with the same id finds it.
+///
+/// # Errors
+/// [`DiscoveryError`] if the token or its entries are not valid.
+pub async fn seeds_v3(options: &V3Options, seeker: Seeker<'_>) -> Result<Seeds, DiscoveryError> {
+    find_seeds(&mut V3::new(options)?, &options.token, seeker, &options.sleeper).await
 }
 
 /// The keys of a token.
@@ -70,6 +79,13 @@ struct V3 {
     service: Service,
     keys: Keys,
     wait_timeout: Duration,
+}
+
+impl V3 {
+    fn new(options: &V3Options) -> Result<Self, DiscoveryError> {
+        let keys = Keys { prefix: format!("/_etcd/registry/{}/", options.token) };
+        Ok(Self { service: Service::new(options)?, keys, wait_timeout: options.wait_timeout })
+    }
 }
 
 impl Registry for V3 {
