@@ -1,6 +1,7 @@
 //! TCP and Unix sockets.
 
 use std::io;
+use std::os::fd::AsFd as _;
 use std::os::unix::net::UnixStream as StdUnixStream;
 use std::time::Duration;
 
@@ -32,6 +33,22 @@ impl From<UnixListener> for Listener {
 }
 
 impl Listener {
+    /// Returns a second handle of the socket. The socket stays open, with its waiting connections, until both are
+    /// dropped. So one service can follow another without a refused connection. Requires a Tokio runtime.
+    ///
+    /// # Errors
+    /// If no file descriptor is left.
+    pub fn try_clone(&self) -> io::Result<Self> {
+        Ok(match self {
+            Self::Tcp(listener) => {
+                TcpListener::from_std(listener.as_fd().try_clone_to_owned()?.into())?.into()
+            }
+            Self::Unix(listener) => {
+                UnixListener::from_std(listener.as_fd().try_clone_to_owned()?.into())?.into()
+            }
+        })
+    }
+
     pub(crate) async fn accept(&self) -> io::Result<(Socket, Remote)> {
         match self {
             Self::Tcp(listener) => {
@@ -84,6 +101,18 @@ mod tests {
     use etcd_net::{Address, ListenOptions, listen};
 
     use super::*;
+
+    #[tokio::test]
+    async fn a_waiting_connection_survives_the_end_of_a_clone() {
+        let socket = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = socket.local_addr().unwrap();
+        let listener = Listener::from(socket);
+        let clone = listener.try_clone().unwrap();
+        let client = TcpStream::connect(address).await.unwrap();
+        drop(clone);
+        let (_, remote) = listener.accept().await.unwrap();
+        assert_eq!(remote, Remote::Tcp(client.local_addr().unwrap()));
+    }
 
     /// Limits and certificates depend on the address.
     #[tokio::test]

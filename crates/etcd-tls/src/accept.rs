@@ -31,6 +31,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub struct Acceptor {
     tls: Arc<Tls>,
     pending: Arc<Pending>,
+    /// The protocols of this port, if they differ from those of `tls`.
+    alpn: Option<&'static [&'static str]>,
 }
 
 struct Pending {
@@ -99,7 +101,13 @@ impl Acceptor {
         timeout: Duration,
     ) -> Self {
         let pending = Pending { endpoint, limit: limit.max(1), timeout, handshakes: Mutex::default() };
-        Self { tls, pending: Arc::new(pending) }
+        Self { tls, pending: Arc::new(pending), alpn: None }
+    }
+
+    /// Sets other protocols than [`Options::server_alpn`](crate::Options::server_alpn), in order of preference.
+    #[must_use]
+    pub fn with_alpn(self, protocols: &'static [&'static str]) -> Self {
+        Self { alpn: Some(protocols), ..self }
     }
 
     /// Returns the TLS configuration of this port.
@@ -144,7 +152,10 @@ impl Acceptor {
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let config = self.tls.server_config().ok_or(HandshakeError::NoCertificate)?;
+        let mut config = self.tls.server_config().ok_or(HandshakeError::NoCertificate)?;
+        if let Some(protocols) = self.alpn {
+            Arc::make_mut(&mut config).alpn_protocols = protocols.iter().map(|&name| name.into()).collect();
+        }
         let slot = Slot::take(&self.pending);
         let handshake = CertificateRejected::recorded(TlsAcceptor::from(config).accept(stream));
         tokio::select! {
