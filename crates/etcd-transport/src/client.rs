@@ -100,8 +100,7 @@ impl PeerClient {
         url: &str,
         patience: Duration,
     ) -> Result<(ClusterId, Vec<Member>), FetchError> {
-        let of_any_cluster = Self { cluster: None, ..self.clone() };
-        let (headers, body) = of_any_cluster.get(url, "/members", patience).await?;
+        let (headers, body) = self.of_any_cluster().get(url, "/members", patience).await?;
         let invalid = |reason: String| FetchError::Reply { url: url.to_owned(), reason };
         let members = serde_json::from_slice::<Option<Vec<Member>>>(&body)
             .map_err(|error| invalid(error.to_string()))?
@@ -134,6 +133,11 @@ impl PeerClient {
             b"false" => Ok(false),
             _ => Err(FetchError::Reply { url: url.to_owned(), reason: "neither true nor false".to_owned() }),
         }
+    }
+
+    /// Returns this client without the id of its cluster.
+    pub(crate) fn of_any_cluster(&self) -> Self {
+        Self { cluster: None, ..self.clone() }
     }
 
     async fn get(&self, url: &str, path: &str, patience: Duration) -> Result<(HeaderMap, Bytes), FetchError> {
