@@ -146,6 +146,11 @@ pub trait Replica: AuthService + Maintenance + Membership {
     fn alarms(&self) -> Vec<AlarmMember> {
         Vec::new()
     }
+
+    /// Returns one line for the operator, which is added to the response of a failed `/readyz` or `/livez`.
+    fn diagnosis(&self) -> Option<String> {
+        None
+    }
 }
 
 /// The ids of a member, and its current view of the cluster.

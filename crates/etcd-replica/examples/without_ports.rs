@@ -87,6 +87,7 @@ fn options() -> Options {
         uses_common_names: false,
         warning_apply_duration: Duration::from_millis(100),
         strict_reconfig_check: true,
+        autopilot: None,
         tasks: TaskOptions {
             name: "only".to_owned(),
             client_urls: Vec::new(),

@@ -10,6 +10,7 @@ use axum::Router;
 use etcd_api::Replica;
 use etcd_apply::V2Keys;
 use etcd_consensus::Raft;
+use etcd_membership::TimelineId;
 use etcd_storage::Storage;
 use etcd_transport::{PeerClient, lease_routes, only_for_cluster};
 use etcd_watch::Hub;
@@ -17,6 +18,8 @@ use prometheus_client::registry::Registry;
 use tokio::sync::{Notify, watch};
 
 use crate::auth::{Authenticator, Tokens};
+use crate::autopilot::progress::ReceivedBytes;
+use crate::autopilot::{Autopilot, AutopilotDeps};
 use crate::background_tasks::TaskOptions;
 use crate::leases::LeaseManager;
 use crate::log::ReplicatedLog;
@@ -33,6 +36,8 @@ use crate::peers::{Network, port};
 use crate::quota::limit::Quota;
 use crate::replica::{ReplicaDeps, ServerReplica};
 use crate::stored::{Identity, Stored};
+use crate::timeline::TimelineState;
+use crate::timeline::exchange::TimelineExchange;
 use crate::versions::VersionManager;
 pub use lifecycle::ExitReason;
 
@@ -44,6 +49,8 @@ pub struct Engine {
     pub(crate) leases: Arc<LeaseManager>,
     pub(crate) versions: Arc<VersionManager>,
     membership: Arc<MembershipManager>,
+    autopilot: Option<Arc<Autopilot>>,
+    pub(crate) timeline: Arc<TimelineState>,
     pub(crate) v2_keys: V2Keys,
     pub(crate) peer_client: PeerClient,
     pub(crate) tasks: TaskOptions,
@@ -84,19 +91,26 @@ impl Engine {
         let Stored { identity, snap_dir, storage, machine, cluster, wal, recovered } = stored;
         let started = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let started_ms = u64::try_from(started.as_millis()).unwrap_or_default();
+        let timeline = Arc::new(TimelineState::load(snap_dir.clone()));
+        let new_timeline =
+            timeline.awaits_first_request(identity.member_id, &recovered).then(|| Arc::clone(&timeline));
         let (raft, prepared) =
             etcd_consensus::prepare(options.raft(identity.member_id, started_ms), recovered)?;
         let mismatch = Arc::new(watch::Sender::new(None));
-        let node = PeerNode::new(
-            raft.clone(),
-            cluster.clone(),
-            identity.initial.members().cloned().collect(),
-            snap_dir.clone(),
-            storage.compression(),
-            Arc::clone(&mismatch),
-            ReceiveTimes::register(registry),
-        );
+        let received_bytes = ReceivedBytes::default();
+        let node = PeerNode {
+            raft: raft.clone(),
+            cluster: cluster.clone(),
+            timeline: Arc::clone(&timeline),
+            initial: identity.initial.members().cloned().collect(),
+            snap_dir: snap_dir.clone(),
+            compression: storage.compression(),
+            mismatch: Arc::clone(&mismatch),
+            received: ReceiveTimes::register(registry),
+            received_bytes: received_bytes.clone(),
+        };
         let peer_client = network.client(&identity);
+        let peer_urls = network.advertise_urls.clone();
         let transport = network.connect(&identity, node, registry)?;
 
         let quota = Quota::new(options.quota_backend_bytes);
@@ -152,6 +166,19 @@ impl Engine {
             downgrade: machine.downgrade().clone(),
             client: peer_client.clone(),
         });
+        let monitor = options.autopilot.as_ref().map(|autopilot| autopilot.monitor.clone());
+        let autopilot = options.autopilot.map(|autopilot| {
+            autopilot.monitor.register(registry);
+            let deps = AutopilotDeps {
+                name: options.tasks.name.clone(),
+                peer_urls,
+                initial: Arc::new(identity.initial.clone()),
+                log: Arc::clone(&log),
+                timeline: Arc::clone(&timeline),
+                received: received_bytes,
+            };
+            Arc::new(Autopilot::new(autopilot, deps, &peer_client))
+        });
         let deps = ReplicaDeps {
             cluster_id: identity.cluster_id(),
             log: Arc::clone(&log),
@@ -164,6 +191,7 @@ impl Engine {
             storage: storage.clone(),
             alarms: machine.alarms().clone(),
             quota,
+            monitor,
         };
         let replica = ServerReplica::new(deps, registry);
         let machine = ReplicatedMachine::new(
@@ -181,6 +209,7 @@ impl Engine {
                 transport: transport.clone(),
                 mismatch: Arc::clone(&mismatch),
                 leases_changed,
+                new_timeline,
                 installing: metrics::register_installing(registry),
             },
         );
@@ -197,6 +226,8 @@ impl Engine {
             leases,
             versions,
             membership,
+            autopilot,
+            timeline,
             v2_keys,
             peer_client,
             tasks,
@@ -209,6 +240,16 @@ impl Engine {
     /// Returns the ids of the member and its cluster.
     pub const fn identity(&self) -> &Identity {
         &self.identity
+    }
+
+    /// Returns the id of the history of this member's data, or `None` while it is unknown.
+    pub fn timeline(&self) -> Option<TimelineId> {
+        self.timeline.get().id
+    }
+
+    pub(crate) fn timeline_exchange(&self) -> TimelineExchange {
+        let (timeline, log) = (Arc::clone(&self.timeline), Arc::clone(&self.log));
+        TimelineExchange { timeline, log, client: self.peer_client.clone() }
     }
 
     /// Returns the handle of Raft.
@@ -235,8 +276,14 @@ impl Engine {
     pub fn peer_routes(&self) -> Router {
         let calls =
             port::router(self.replica.clone(), Arc::clone(&self.membership), Arc::clone(&self.versions));
-        let calls = calls.merge(lease_routes(self.leases.clone()));
-        self.log.transport.router().merge(only_for_cluster(self.identity.cluster_id(), calls))
+        let calls = calls.merge(lease_routes(self.leases.clone())).merge(self.timeline_exchange().router());
+        // A newcomer must also find out that a seed belongs to another cluster.
+        let autopilot = self.autopilot.as_ref().map(Autopilot::routes).unwrap_or_default();
+        self.log
+            .transport
+            .router()
+            .merge(only_for_cluster(self.identity.cluster_id(), calls))
+            .merge(autopilot)
     }
 
     /// Registers the metrics of members, alarms and these feature gates.

@@ -5,7 +5,8 @@
 //! `etcd-server` does that.
 //!
 //! # The order of the calls
-//! 1. [`Engine::start`] with an opened log and database. Serve [`Engine::peer_routes`].
+//! 1. [`Engine::start`] with an opened log and database. Serve [`Engine::peer_routes`], and poll
+//!    [`Engine::run_autopilot`] from now on.
 //! 2. [`Engine::join`]. Then serve [`Engine::replica`] to clients, and call [`Engine::start_background_tasks`].
 //! 3. Run until a shutdown or [`Engine::failure`].
 //! 4. [`Engine::transfer_leadership`], [`Engine::end_watches`], [`Engine::stop`], [`Engine::close`].
@@ -25,16 +26,20 @@ mod response_limits;
 mod spans;
 
 mod auth;
+mod autopilot;
 mod compaction;
 mod corruption;
 mod leadership;
 mod leases;
 mod membership;
 mod quota;
+mod timeline;
 mod v2;
 mod versions;
 
 pub use auth::{TokenError, Tokens};
+pub use autopilot::AutopilotOptions;
+pub use autopilot::monitor::AutopilotMonitor;
 pub use background_tasks::{CorruptionChecks, TaskOptions};
 pub use compaction::Retention;
 pub use engine::{Engine, ExitReason, StartError};

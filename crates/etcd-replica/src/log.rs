@@ -7,17 +7,17 @@ pub(crate) mod waiters;
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
-use etcd_api::{Error, RequestTimings, Wait};
-use etcd_apply::{ClusterState, Envelope, Outcome, Request, Response};
+use etcd_api::{Error, MembersError, RequestTimings, Wait};
+use etcd_apply::{ApplyError, ClusterState, Envelope, Outcome, Request, Response};
 use etcd_auth::Identity;
 use etcd_consensus::Raft;
 use etcd_http::in_batch;
-use etcd_membership::{Change, MemberId};
+use etcd_membership::{Change, Member, MemberId};
 use etcd_proto::raftpb::ConfChange;
 use etcd_transport::Transport;
 use tokio::time::timeout;
 
-use crate::errors::{apply_error, submit_error};
+use crate::errors::{apply_error, submit_error, unexpected};
 use crate::response_limits::wait_for_capacity;
 use crate::spans;
 use request_id::RequestIds;
@@ -109,14 +109,19 @@ impl ReplicatedLog {
         self.outcome(&mut waiting).await?.map_err(apply_error)
     }
 
-    /// Proposes a membership change and waits for its outcome.
-    pub(crate) async fn submit_change(&self, change: &Change) -> Result<Outcome, Error> {
+    /// Proposes a membership change and waits until this member has applied it. Returns all members after it.
+    pub(crate) async fn propose_change(&self, change: &Change) -> Result<Vec<Member>, MembersError> {
         let (id, (kind, context)) = (self.ids.next(), change.encode());
         let change =
             ConfChange { id, r#type: kind as i32, node_id: change.id().get(), context: context.into() };
         let mut waiting = self.waiters.register(id);
         self.raft.propose_conf_change(change).map_err(submit_error)?;
-        self.outcome(&mut waiting).await
+        match self.outcome(&mut waiting).await? {
+            Ok(Response::Members(members)) => Ok(members),
+            Ok(other) => Err(unexpected(&other).into()),
+            Err(ApplyError::Membership(refused)) => Err(MembersError::Refused(refused)),
+            Err(other) => Err(apply_error(other).into()),
+        }
     }
 
     pub(crate) fn is_leader(&self) -> bool {

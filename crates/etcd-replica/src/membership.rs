@@ -10,14 +10,12 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use etcd_api::{Caller, Error, MembersError};
-use etcd_apply::{ApplyError, Response};
 use etcd_consensus::Progress;
 use etcd_membership::{Change, Cluster, Member, MemberId};
 use etcd_transport::{PeerClient, PromoteError};
 use tokio::sync::watch;
 use tracing::{debug, warn};
 
-use crate::errors::{apply_error, unexpected};
 use crate::log::{LEADER_RETRY, Leader, ReplicatedLog};
 use crate::membership::metrics::Promotions;
 use crate::peers::node::Mismatch;
@@ -50,7 +48,7 @@ impl MembershipManager {
             // Only the leader knows how many entries a learner has.
             Change::Promote(id) => return Box::pin(self.promote_at_leader(caller, *id)).await,
         }
-        self.propose_change(&change).await
+        self.log.propose_change(&change).await
     }
 
     /// Promotes a learner. This member must be the leader.
@@ -73,7 +71,7 @@ impl MembershipManager {
         if self.is_strict && !self.log.cluster.get().is_ready_to_promote() {
             return Err(MembersError::NotEnoughStarted);
         }
-        self.propose_change(&Change::Promote(id)).await
+        self.log.propose_change(&Change::Promote(id)).await
     }
 
     /// Removes this member. The others close their connections to it when they apply the change, so it may never get
@@ -85,7 +83,7 @@ impl MembershipManager {
         let refused = mismatch.wait_for(|now| matches!(now, Some(Mismatch::Removed)));
         let change = Change::Remove(id);
         tokio::select! {
-            outcome = self.propose_change(&change) => outcome,
+            outcome = self.log.propose_change(&change) => outcome,
             true = async { refused.await.is_ok() } => {
                 Ok(self.log.cluster.members().into_iter().filter(|member| member.id != id).collect())
             }
@@ -195,16 +193,6 @@ impl MembershipManager {
             .voters()
             .filter(|member| member.id == own || self.log.connected_since(member.id).is_some_and(is_steady))
             .count()
-    }
-
-    /// Proposes a change, and waits until this member has applied it.
-    async fn propose_change(&self, change: &Change) -> Result<Vec<Member>, MembersError> {
-        match self.log.submit_change(change).await? {
-            Ok(Response::Members(members)) => Ok(members),
-            Ok(other) => Err(unexpected(&other).into()),
-            Err(ApplyError::Membership(refused)) => Err(MembersError::Refused(refused)),
-            Err(other) => Err(apply_error(other).into()),
-        }
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use etcd_consensus::CoreOptions;
 use etcd_membership::MemberId;
 
+use crate::autopilot::AutopilotOptions;
 use crate::background_tasks::TaskOptions;
 use crate::leases::LeaseOptions;
 
@@ -41,6 +42,8 @@ pub struct Options {
     pub warning_apply_duration: Duration,
     /// Whether membership changes that would break the quorum are refused.
     pub strict_reconfig_check: bool,
+    /// The options of the autopilot. Without them, only clients change the membership.
+    pub autopilot: Option<AutopilotOptions>,
     /// The options of the background tasks.
     pub tasks: TaskOptions,
 }

@@ -39,6 +39,7 @@ use prometheus_client::registry::Registry;
 use tokio::sync::Semaphore;
 
 use crate::auth::Authenticator;
+use crate::autopilot::monitor::AutopilotMonitor;
 use crate::engine::metrics::HashTimes;
 use crate::errors::{range_error, unexpected};
 use crate::leases::LeaseManager;
@@ -100,6 +101,7 @@ pub(crate) struct ReplicaDeps {
     pub(crate) storage: Storage,
     pub(crate) alarms: AlarmState,
     pub(crate) quota: Quota,
+    pub(crate) monitor: Option<AutopilotMonitor>,
 }
 
 impl ServerReplica {
@@ -395,6 +397,10 @@ impl Replica for ServerReplica {
 
     fn alarms(&self) -> Vec<AlarmMember> {
         self.0.alarms.get()
+    }
+
+    fn diagnosis(&self) -> Option<String> {
+        self.0.monitor.as_ref().map(|monitor| format!("autopilot: {}", monitor.status()))
     }
 }
 

@@ -148,6 +148,7 @@ async fn handle(
         warn!(probe = probe.kind, unknown = ?excluded, "some health checks cannot be excluded");
     }
     if !is_well {
+        report.extend(shared.replica.diagnosis().map(|line| line + "\n"));
         error!(probe = probe.kind, reason = report, "Health check error");
         return text(StatusCode::SERVICE_UNAVAILABLE, &(report + "\n"));
     }

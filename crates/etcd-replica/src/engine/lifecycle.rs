@@ -44,6 +44,19 @@ impl Engine {
         }
     }
 
+    /// Runs the autopilot until dropped. Does nothing if the options have none.
+    ///
+    /// It must also run during [`Engine::join`], because a member without a leader has to say what it waits for.
+    pub fn run_autopilot(&self) -> impl Future<Output = Infallible> + use<> {
+        let autopilot = self.autopilot.clone();
+        async move {
+            match autopilot {
+                Some(autopilot) => Box::pin(autopilot.run()).await,
+                None => std::future::pending().await,
+            }
+        }
+    }
+
     /// Waits until the cluster has a leader, publishes the name and client URLs of this member, and compares its data
     /// with that of the others if the options ask for it. Logs meanwhile which members are missing.
     ///

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use etcd_apply::ClusterState;
 use etcd_consensus::{Raft, SubmitError};
-use etcd_membership::{ClusterId, Member, MemberId};
+use etcd_membership::{ClusterId, Member, MemberId, Timeline};
 use etcd_metrics::{Histogram, doubled};
 use etcd_proto::raftpb::Message;
 use etcd_storage::Compression;
@@ -17,7 +17,9 @@ use prometheus_client::registry::Registry;
 use tokio::sync::watch;
 use tracing::warn;
 
+use crate::autopilot::progress::ReceivedBytes;
 use crate::membership::foreign_peers::ForeignPeers;
+use crate::timeline::TimelineState;
 use crate::versions::{MemberVersion, storage_version};
 
 /// A message of a peer that says that this member does not belong to its cluster.
@@ -31,15 +33,17 @@ pub(crate) enum Mismatch {
 
 /// Implements the requests of the transport.
 pub(crate) struct PeerNode {
-    raft: Raft,
-    cluster: ClusterState,
+    pub(crate) raft: Raft,
+    pub(crate) cluster: ClusterState,
+    pub(crate) timeline: Arc<TimelineState>,
     /// The members of the cluster until the log contains them.
-    initial: Vec<Member>,
-    snap_dir: PathBuf,
+    pub(crate) initial: Vec<Member>,
+    pub(crate) snap_dir: PathBuf,
     /// The option for received databases.
-    compression: Compression,
-    mismatch: Arc<watch::Sender<Option<Mismatch>>>,
-    received: ReceiveTimes,
+    pub(crate) compression: Compression,
+    pub(crate) mismatch: Arc<watch::Sender<Option<Mismatch>>>,
+    pub(crate) received: ReceiveTimes,
+    pub(crate) received_bytes: ReceivedBytes,
 }
 
 /// The durations of storing received databases.
@@ -62,20 +66,6 @@ impl ReceiveTimes {
     }
 }
 
-impl PeerNode {
-    pub(crate) fn new(
-        raft: Raft,
-        cluster: ClusterState,
-        initial: Vec<Member>,
-        snap_dir: PathBuf,
-        compression: Compression,
-        mismatch: Arc<watch::Sender<Option<Mismatch>>>,
-        received: ReceiveTimes,
-    ) -> Self {
-        Self { raft, cluster, initial, snap_dir, compression, mismatch, received }
-    }
-}
-
 #[async_trait::async_trait]
 impl Node for PeerNode {
     async fn receive(&self, messages: Vec<Message>) -> Result<(), ReceiveError> {
@@ -88,6 +78,10 @@ impl Node for PeerNode {
 
     fn is_removed(&self, id: MemberId) -> bool {
         self.cluster.get().is_removed(id)
+    }
+
+    fn timeline(&self) -> Timeline {
+        self.timeline.get()
     }
 
     fn report_unreachable(&self, id: MemberId) {
@@ -155,7 +149,7 @@ impl Node for PeerNode {
             &etcd_snapshot::received_path(&self.snap_dir, metadata.index),
             &metadata,
             self.compression,
-            database,
+            &mut self.received_bytes.count(database),
         )
         .map_err(|error| io::Error::other(with_causes(&error)))?;
         self.received.total.observe(begun.elapsed());

@@ -57,7 +57,7 @@ fn the_page_of_metrics_is_up_to_date() {
 
     let mut secure = SingleMember::new();
     secure.spec.security = Security::Auto;
-    let _server = secure.start();
+    let _server = secure.start_with(&["--cluster-size=1"]);
     let (documented, mut metrics) = (include_str!("../../../../../docs/metrics.md"), BTreeMap::new());
     let mut read_pages = || {
         let _checked = ureq::get(format!("{}/readyz", first.client_url())).call();
