@@ -6,6 +6,9 @@ pub(crate) const LOG_SYNC: &str = "etcd_disk_wal_fsync_duration_seconds";
 /// The space that the database takes on the disk. Only members that return free space by themselves report it.
 pub(crate) const DISK_SIZE: &str = "etcd_mvcc_db_disk_size_in_bytes";
 
+/// 1 for each peer that is refused because its data has another history.
+const TIMELINE_MISMATCH: &str = "etcd_network_peer_timeline_mismatch";
+
 /// Returns the labels and the value of each sample of a metric.
 fn samples<'a>(page: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, f64)> {
     page.lines().filter_map(move |line| {
@@ -21,6 +24,12 @@ fn samples<'a>(page: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, f
 /// Returns the sum of a metric over all labels, or `None` if the page does not have it.
 pub(crate) fn sum(page: &str, name: &str) -> Option<f64> {
     samples(page, name).map(|(_, value)| value).reduce(|sum, value| sum + value)
+}
+
+/// Returns the ids of the peers that have another timeline than the member.
+pub(crate) fn other_timelines(page: &str) -> impl Iterator<Item = u64> {
+    let refused = samples(page, TIMELINE_MISMATCH).filter(|(_, value)| *value > 0.0);
+    refused.filter_map(|(labels, _)| u64::from_str_radix(labels.split('"').nth(1)?, 16).ok())
 }
 
 /// A histogram of durations: pairs of upper bound in seconds and cumulative count, in ascending order.

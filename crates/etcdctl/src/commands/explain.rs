@@ -1,5 +1,6 @@
 //! `etcdctl explain`: prints the problems of a cluster, their severity, and how to fix them.
 
+mod autopilot;
 mod disk;
 mod facts;
 mod rules;
@@ -62,7 +63,8 @@ pub(super) async fn run(context: &Context, _arguments: Arguments) -> Result<(), 
         match format {
             Format::Json => format!("{}\n", Json::list(findings.iter().map(Finding::json))),
             _ if findings.is_empty() => {
-                format!("There are no problems. Responding members: {}\n", facts.responding())
+                let (members, autopilot) = (facts.responding(), autopilot::summary(&facts));
+                format!("There are no problems. Responding members: {members}\n{autopilot}")
             }
             _ => findings.iter().map(Finding::words).collect(),
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
+use etcd_autopilot::Status;
 use etcd_proto::etcdserverpb::{Member, StatusResponse};
 use serde::Serialize;
 
@@ -45,6 +46,8 @@ struct Row {
     endpoint: String,
     /// The reason why it does not respond.
     reason: Option<String>,
+    /// The state of its autopilot, if it has one.
+    autopilot: Option<Status>,
     version: String,
     /// The number of entries that the leader has and this member has not applied.
     behind: u64,
@@ -73,6 +76,8 @@ enum State {
     Learner,
     /// The member was added but has not started yet.
     New,
+    /// The member runs, but its autopilot waits before it serves clients.
+    Waiting,
     #[default]
     Down,
 }
@@ -130,12 +135,14 @@ impl Observer {
     }
 
     fn endpoint(&mut self, asked: &Asked, newest: u64) -> Row {
-        let row = Row { endpoint: asked.endpoint.clone(), ..Row::default() };
+        let row =
+            Row { endpoint: asked.endpoint.clone(), autopilot: asked.autopilot.clone(), ..Row::default() };
         let status = match &asked.status {
             Ok(status) => status,
             Err(reason) => {
                 self.last.remove(&asked.endpoint);
-                return Row { reason: Some(reason.clone()), ..row };
+                let state = if asked.is_waiting() { State::Waiting } else { State::Down };
+                return Row { state, reason: Some(reason.clone()), ..row };
             }
         };
         let row = Row {

@@ -1,6 +1,6 @@
 //! Collects the state of all members.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant, SystemTime};
 
 use etcd_cli::Failure;
@@ -12,6 +12,7 @@ use etcd_proto::etcdserverpb::{
 };
 use futures_util::future::join_all;
 
+use super::autopilot;
 use super::disk::Disk;
 use crate::metrics;
 
@@ -45,11 +46,19 @@ pub(crate) struct Asked {
     pub(crate) read: Option<Duration>,
     /// The page `/metrics`, or the reason why there is none.
     pub(crate) metrics: Result<String, String>,
+    /// The state of the autopilot, if the member has one. Such a member also reports it before it has a status.
+    pub(crate) autopilot: Option<etcd_autopilot::Status>,
     /// The time until the certificate expires. Zero if it has expired.
     pub(super) certificate: Option<Duration>,
 }
 
 impl Asked {
+    /// Returns whether the member runs but serves no clients, and its autopilot gives the reason.
+    pub(crate) fn is_waiting(&self) -> bool {
+        let has_reason = self.autopilot.as_ref().is_some_and(|status| status.waits_for.is_some());
+        has_reason && self.status.is_err() && !self.is_refused
+    }
+
     /// Returns whether the member is known to return free space by itself after a compaction.
     pub(super) fn returns_space(&self) -> bool {
         self.metrics.as_ref().is_ok_and(|page| metrics::sum(page, metrics::DISK_SIZE).is_some())
@@ -68,6 +77,17 @@ impl Facts {
     /// Returns the endpoints that respond, with their status.
     pub(crate) fn responses(&self) -> impl Iterator<Item = (&Asked, &StatusResponse)> {
         self.endpoints.iter().filter_map(|asked| Some((asked, asked.status.as_ref().ok()?)))
+    }
+
+    /// Returns the members that others refuse because of their timeline, each with the names of these others.
+    pub(super) fn other_timelines(&self) -> BTreeMap<u64, BTreeSet<String>> {
+        let mut refused: BTreeMap<u64, BTreeSet<String>> = BTreeMap::new();
+        for (asked, status) in self.responses() {
+            for peer in metrics::other_timelines(asked.metrics.as_deref().unwrap_or_default()) {
+                refused.entry(peer).or_default().insert(self.name(member_id(status)));
+            }
+        }
+        refused
     }
 
     /// Returns the name of a member, or its id if it has no name.
@@ -193,8 +213,12 @@ async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (A
         let read = if status.is_ok() { read(client).await } else { None };
         (status, read)
     };
-    let ((status, read), metrics, certificate) = tokio::join!(calls, client.page("/metrics"), certificate);
-    let metrics = metrics.map_err(|error| error.to_string());
+    let pages = async {
+        let metrics = client.page("/metrics").await.map_err(|error| error.to_string());
+        let autopilot = autopilot::fetch(client, metrics.as_deref().unwrap_or_default()).await;
+        (metrics, autopilot)
+    };
+    let ((status, read), (metrics, autopilot), certificate) = tokio::join!(calls, pages, certificate);
     let left = |end: SystemTime| end.duration_since(SystemTime::now()).unwrap_or_default();
     let asked = Asked {
         endpoint: endpoint.to_owned(),
@@ -205,6 +229,7 @@ async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (A
         disk: metrics.as_deref().map(Disk::of).unwrap_or_default(),
         read,
         metrics,
+        autopilot,
         certificate: certificate.1.map(left),
     };
     known.certificate = Some(certificate);

@@ -11,7 +11,7 @@ use http::Uri;
 
 use super::disk::Disk;
 use super::facts::{Facts, member_id};
-use super::{Finding, Severity};
+use super::{Finding, Severity, autopilot};
 
 use Severity::{Critical, Warning};
 
@@ -36,15 +36,22 @@ const SLOW_AT_TIMES: f64 = 0.1;
 
 const ADVERTISE: &str = "restart it with --advertise-client-urls that clients can reach";
 
+/// The advice for members with different data. A majority is no proof: members that have lost their disks together agree
+/// with each other, and the odd one has the only copy.
+const KEEP_ALL_DATA: &str = "keep all data directories, because the members that agree may be those that have lost \
+    data; save each member with `etcdctl snapshot save`, and compare the backups before you replace a member";
+
 type Rule = fn(&Facts, &mut Vec<Finding>);
 
-const RULES: [Rule; 10] = [
+const RULES: [Rule; 12] = [
     quorum,
     clusters,
+    timelines,
     permissions,
     localhost,
     unreachable,
     never_started,
+    autopilot::waits,
     alarms,
     quota,
     certificates,
@@ -95,7 +102,7 @@ fn quorum(facts: &Facts, findings: &mut Vec<Finding>) {
         ),
     };
     let fix = "start the members that do not respond; if most of them are lost permanently, restore a \
-                snapshot or start one of the others with --force-new-cluster";
+                snapshot or start the member with the newest data with --force-new-cluster";
     findings.push(finding(Critical, "the cluster", problem, fix));
 }
 
@@ -105,9 +112,19 @@ fn clusters(facts: &Facts, findings: &mut Vec<Finding>) {
         let list: Vec<String> =
             clusters.iter().map(|(id, endpoints)| format!("{id:x} ({})", endpoints.join(", "))).collect();
         let problem = format!("belong to different clusters: {}", list.join(", "));
-        let fix = "use --endpoints of only one cluster; a member that has started its own cluster by \
-                    mistake needs an empty data directory and --initial-cluster-state=existing";
+        let fix = "use --endpoints of only one cluster; if they should be one, keep all data directories, \
+                    because each may have writes that the others lack, and save each with `etcdctl snapshot save`";
         findings.push(finding(Critical, "the endpoints", problem, fix));
+    }
+}
+
+fn timelines(facts: &Facts, findings: &mut Vec<Finding>) {
+    for (id, others) in facts.other_timelines() {
+        let others = Vec::from_iter(others).join(", ");
+        let problem = format!("has another history than {others}, so they refuse each other");
+        let fix = "keep all data directories, because either side may have the only copy of writes; see \
+                    \"Members with different histories\" in docs/recovery.md";
+        findings.push(finding(Critical, facts.name(id), problem, fix));
     }
 }
 
@@ -141,9 +158,14 @@ fn advertises_localhost(member: &Member) -> bool {
 fn unreachable(facts: &Facts, findings: &mut Vec<Finding>) {
     for asked in &facts.endpoints {
         let Err(reason) = &asked.status else { continue };
+        if asked.is_waiting() {
+            continue;
+        }
         let member = facts.members.iter().find(|member| Some(member.id) == asked.advertised_by);
+        let has_other_timeline =
+            asked.advertised_by.is_some_and(|id| facts.other_timelines().contains_key(&id));
         // Other rules name these causes.
-        if asked.is_refused || member.is_some_and(advertises_localhost) {
+        if asked.is_refused || member.is_some_and(advertises_localhost) || has_other_timeline {
             continue;
         }
         let responds_elsewhere =
@@ -197,13 +219,7 @@ fn alarms(facts: &Facts, findings: &mut Vec<Finding>) {
                     format!("etcdctl compaction {revision}")
                 },
             ),
-            Ok(AlarmType::Corrupt) => (
-                "has different data than the other members",
-                format!(
-                    "etcdctl member remove {:x}, then add it again with an empty data directory",
-                    alarm.member_id
-                ),
-            ),
+            Ok(AlarmType::Corrupt) => ("has different data than the other members", KEEP_ALL_DATA.to_owned()),
             _ => ("has an alarm that this client does not know", "etcdctl alarm list".to_owned()),
         };
         findings.push(finding(Critical, facts.name(alarm.member_id), problem.to_owned(), fix));
@@ -222,9 +238,7 @@ fn data(facts: &Facts, findings: &mut Vec<Finding>) {
     for same in hashes.values().filter(|same| same.iter().any(|(hash, _)| *hash != same[0].0)) {
         let list: Vec<String> = same.iter().map(|(hash, name)| format!("{name} {hash}")).collect();
         let problem = format!("have different data at the same revision: {}", list.join(", "));
-        let fix = "etcdctl endpoint hashkv --cluster shows which member is different: remove it, and add it \
-                    again with an empty data directory";
-        findings.push(finding(Critical, "the members", problem, fix));
+        findings.push(finding(Critical, "the members", problem, KEEP_ALL_DATA));
     }
 }
 

@@ -1,5 +1,6 @@
 use std::time::Duration;
 
+use etcd_autopilot::{State, Status, Wait};
 use etcd_proto::etcdserverpb::{AlarmMember, HashKvResponse, Member, ResponseHeader, StatusResponse};
 
 use super::disk::{Disk, Speed};
@@ -41,6 +42,7 @@ fn healthy() -> Facts {
         },
         read: Some(Duration::from_millis(1)),
         metrics: Ok(String::new()),
+        autopilot: None,
         certificate: Some(Duration::from_secs(90 * 86_400)),
     };
     Facts {
@@ -149,6 +151,79 @@ fn all_problems_are_found() {
         "infra1 has a slow disk: most writes to the data",
     );
     check(|f| f.endpoints[0].disk.log.slowest = 0.2, Warning, "infra1 was sometimes slow");
+}
+
+#[test]
+fn autopilots_say_what_they_wait_for() {
+    fn autopilot(state: State, wait: Option<&Wait>) -> Option<Status> {
+        Some(Status::new(state, "5".parse().unwrap(), 3, wait))
+    }
+    check(
+        |f| {
+            f.endpoints
+                .iter_mut()
+                .for_each(|asked| asked.autopilot = autopilot(State::Voter, Some(&Wait::BelowSize)))
+        },
+        Severity::Warning,
+        "the autopilot counts 3 of 5 voters, and waits: the cluster has fewer voters",
+    );
+    check(
+        |f| f.endpoints[1].autopilot = autopilot(State::Learner, Some(&Wait::CatchingUp)),
+        Severity::Warning,
+        "infra2 has no vote yet",
+    );
+    // It serves no gRPC, but it must not be reported as stopped.
+    check(
+        |f| {
+            f.endpoints[2].status = Err("connection closed".into());
+            f.endpoints[2].autopilot = autopilot(State::Empty, Some(&Wait::NoLeader));
+        },
+        Severity::Warning,
+        "host3:2379 has no data yet, and waits: the cluster has no leader",
+    );
+    check(
+        |f| {
+            f.endpoints[2].status = Err("connection closed".into());
+            f.endpoints[2].autopilot = autopilot(State::Voter, Some(&Wait::NoLeader));
+        },
+        Severity::Warning,
+        "host3:2379 has data, but serves no clients",
+    );
+
+    let mut facts = healthy();
+    assert_eq!(autopilot::summary(&facts), "");
+    facts.endpoints[1].autopilot = autopilot(State::Voter, None);
+    assert_eq!(find_problems(&facts), []);
+    assert_eq!(autopilot::summary(&facts), "Autopilot: 3 of 5 voters\n");
+}
+
+#[test]
+fn no_member_with_different_data_is_given_up() {
+    let changes: [fn(&mut Facts); 3] = [
+        |f| status(f, 1).header = header(8, 2),
+        |f| f.endpoints[0].hash.as_mut().unwrap().hash = 6,
+        |f| f.alarms.push(AlarmMember { member_id: 2, alarm: 2 }),
+    ];
+    for change in changes {
+        let mut facts = healthy();
+        change(&mut facts);
+        let fix = find_problems(&facts).remove(0).fix;
+        assert!(fix.contains("keep all data directories"), "{fix}");
+        assert!(!["empty", "remove", "delete"].iter().any(|word| fix.contains(word)), "{fix}");
+    }
+}
+
+#[test]
+fn a_member_with_another_history_is_one_problem() {
+    let change = |facts: &mut Facts| {
+        let name = "etcd_network_peer_timeline_mismatch";
+        for (asked, other) in facts.endpoints.iter_mut().zip([2, 1]) {
+            asked.metrics = Ok(format!("{name}{{To=\"{other}\"}} 0\n{name}{{To=\"3\"}} 1\n"));
+        }
+        facts.endpoints[2].status = Err("timed out".to_owned());
+        facts.endpoints[2].advertised_by = Some(3);
+    };
+    check(change, Severity::Critical, "infra3 has another history than infra1, infra2");
 }
 
 #[test]

@@ -22,6 +22,13 @@ const FLAGS: &[&str] = &[
     "--compact-hash-check-time=100ms",
 ];
 
+/// Returns the texts in the section of `docs/logs.md` with this heading.
+pub(super) fn documented_texts(heading: &str) -> Vec<&'static str> {
+    let lines = include_str!("../../../../../docs/logs.md").lines();
+    let section = lines.skip_while(|line| *line != heading).skip(1).take_while(|line| !line.starts_with('#'));
+    section.filter_map(|line| Some(line.strip_prefix("| `")?.split_once("` |")?.0)).collect()
+}
+
 #[test]
 fn events_have_the_texts_of_etcd() {
     if is_go_3_4() {
@@ -49,9 +56,7 @@ fn events_have_the_texts_of_etcd() {
     first.signal(Signal::TERM);
     let log = first.wait().stderr + &second.stderr();
 
-    let page = include_str!("../../../../../docs/logs.md");
-    let texts = page.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` |"));
-    let texts: Vec<&str> = texts.map(|(text, _)| text).collect();
+    let texts = documented_texts("# Log lines");
     assert!(texts.len() > 20, "{texts:?}");
     let missing: Vec<&str> = texts.into_iter().filter(|text| !log.contains(text)).collect();
     assert!(missing.is_empty(), "{missing:?} are not in:\n{log}");

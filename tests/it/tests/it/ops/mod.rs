@@ -1,5 +1,6 @@
 //! The tools of operators: signals, logs, HTTP endpoints and configuration.
 
+mod autopilot;
 mod compression;
 mod configuration;
 mod counters;

@@ -5,7 +5,10 @@ import { bar, count, el, plural, size } from '/text.js';
 
 const ROLES = {
   leader: 'Leader', follower: 'Follower', learner: 'Learner', new: 'Never started', down: 'Does not respond',
+  waiting: 'Waiting',
 };
+
+const serves = (member) => !['down', 'new', 'waiting'].includes(member.state);
 
 /** The metrics with a chart: field of the overview, label and explanation. */
 const MEASURES = [
@@ -57,7 +60,7 @@ export class ClusterView {
   /** Summarizes the state of the cluster. */
   summary() {
     const { members, problems } = this.#looks.at(-1);
-    const up = members.filter((member) => !['down', 'new'].includes(member.state)).length;
+    const up = members.filter(serves).length;
     const all = members.length;
     const kind = problems.some(({ severity }) => severity === 'critical') ? 'bad'
       : problems.length || up < all ? 'warn' : 'good';
@@ -76,9 +79,11 @@ export class ClusterView {
     this.#headline.textContent = summary.long;
     this.#headline.className = summary.kind;
     const leader = look.members.find((member) => member.state === 'leader');
+    const autopilot = leader?.autopilot ?? look.members.find((member) => member.autopilot)?.autopilot;
     this.#about.textContent = [
       leader ? `${leader.name || leader.id} is the leader in term ${look.term}` : 'There is no leader',
       look.cluster && `cluster ${look.cluster}`,
+      autopilot && `autopilot with ${autopilot.voters} of ${plural(autopilot.size, 'voter')}`,
     ].filter(Boolean).join(' · ');
     this.#problems.replaceChildren(...look.problems.map(problem));
     const rates = look.members.map((member) => member.rate).filter((rate) => rate !== null);
@@ -143,10 +148,11 @@ class MemberRow {
     this.#name.textContent = member.name || member.endpoint || member.id;
     this.#role.textContent = ROLES[member.state];
     this.#where.textContent = [member.endpoint.replace(/^https?:\/\//, ''), member.version].filter(Boolean).join(' · ');
-    const isUp = !['down', 'new'].includes(member.state);
+    const isUp = serves(member);
     this.disk.hidden = !isUp;
     if (!isUp) {
-      this.#measures.replaceChildren(el('p', { className: 'reason' }, member.reason ?? 'It has no client URL yet.'));
+      const reason = member.state === 'waiting' ? member.autopilot.waits_for : member.reason;
+      this.#measures.replaceChildren(el('p', { className: 'reason' }, reason ?? 'It has no client URL yet.'));
       return;
     }
     this.#charts.forEach((chart, index) => {
