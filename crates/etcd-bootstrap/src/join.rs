@@ -46,13 +46,7 @@ pub(crate) async fn existing_cluster(
         return Err(BootstrapError::Incompatible);
     }
     running.check_learners(options.max_learners).map_err(|cause| BootstrapError::Learners { cause })?;
-    Ok(InitialCluster {
-        cluster_id: running.id(),
-        local_id,
-        members: running.members().cloned().collect(),
-        token: options.token.clone(),
-        mode: Mode::Join,
-    })
+    Ok(InitialCluster::new(&running, local_id, Mode::Join, None))
 }
 
 /// Matches the running members with the expected ones by their URLs. Returns the id of the running member

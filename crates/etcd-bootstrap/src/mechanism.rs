@@ -66,13 +66,7 @@ fn cluster(options: &Options, found: DiscoveredCluster) -> Result<InitialCluster
     }
     let cluster = Cluster::from_urls_map(&map, &token).map_err(|cause| BootstrapError::Ids { cause })?;
     let local = local_member(&cluster, options, &map)?;
-    Ok(InitialCluster {
-        cluster_id: cluster.id(),
-        local_id: local.id,
-        members: cluster.members().cloned().collect(),
-        token,
-        mode: Mode::New,
-    })
+    Ok(InitialCluster::new(&cluster, local.id, Mode::New, None))
 }
 
 /// Logs the same messages as etcd when discovery fails.

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use etcd_membership::{ClusterId, DEFAULT_MAX_LEARNERS, Member, MemberId, Urls, Version};
+use etcd_membership::{
+    Cluster, ClusterId, DEFAULT_MAX_LEARNERS, Member, MemberId, TimelineId, Urls, Version,
+};
 
 use crate::mechanism::Mechanism;
 
@@ -71,8 +73,21 @@ pub struct InitialCluster {
     /// state of the running cluster, which is needed to reach the members until the log has arrived; this
     /// member may not have a name in it yet.
     pub members: Vec<Member>,
-    /// The token, which is part of the ids.
-    pub token: String,
     /// Whether the cluster is new or already running.
     pub mode: Mode,
+    /// The timeline of the running cluster, if a member has named it.
+    pub timeline: Option<TimelineId>,
+}
+
+impl InitialCluster {
+    /// Returns the beginning of the log of the member `local_id` in `cluster`.
+    pub fn new(cluster: &Cluster, local_id: MemberId, mode: Mode, timeline: Option<TimelineId>) -> Self {
+        Self {
+            cluster_id: cluster.id(),
+            local_id,
+            members: cluster.members().cloned().collect(),
+            mode,
+            timeline,
+        }
+    }
 }

@@ -35,13 +35,7 @@ pub(crate) async fn new_cluster(
             return Err(BootstrapError::AlreadyBootstrapped { id: local.id });
         }
     }
-    Ok(InitialCluster {
-        cluster_id: cluster.id(),
-        local_id: local.id,
-        members: cluster.members().cloned().collect(),
-        token: options.token.clone(),
-        mode: Mode::New,
-    })
+    Ok(InitialCluster::new(&cluster, local.id, Mode::New, None))
 }
 
 /// Returns all errors in an initial cluster that can be found without connecting to other members.

@@ -1,0 +1,172 @@
+//! The autopilot's files in the data directory.
+//!
+//! ```text
+//! member/new-id           the id of a member that has never run Raft, in hexadecimal
+//! member.removed/         the former `member`, until its successor votes
+//! member.removed-again/   the latest successor that was removed too, before it could delete the first
+//! ```
+//!
+//! A separate `--wal-dir` is renamed with the same suffixes.
+
+#[cfg(test)]
+mod tests;
+
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use etcd_autopilot::draw_id;
+use etcd_convert::Location;
+use etcd_membership::{MemberId, TimelineId};
+use tracing::{info, warn};
+
+/// The suffixes of directories that were moved aside, in the order in which they are used.
+const SUFFIXES: [&str; 2] = ["removed", "removed-again"];
+
+/// The autopilot's files in one data directory.
+#[derive(Debug, Clone)]
+pub struct Files(pub Location);
+
+/// A file or directory cannot be used.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot {action} {path}")]
+pub struct FileError {
+    action: &'static str,
+    path: PathBuf,
+    source: io::Error,
+}
+
+impl Files {
+    /// Deletes the stored id, if there is one. Call it after the log exists, and before Raft starts. Otherwise a member
+    /// that loses its log would use the id again, without knowing its votes.
+    ///
+    /// # Errors
+    /// If the file cannot be deleted. Raft must not start then.
+    pub fn use_up_id(&self) -> Result<(), FileError> {
+        let path = self.id_path();
+        match fs::remove_file(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            removed => removed.and_then(|()| sync_parent(&path)).map_err(failed("delete", &path)),
+        }
+    }
+
+    /// Returns whether a directory in the data directory has the files of a former member.
+    pub fn is_former(name: &str) -> bool {
+        name.strip_prefix("member.").is_some_and(|suffix| SUFFIXES.contains(&suffix))
+    }
+
+    /// Returns whether files of a former member are kept.
+    pub(crate) fn has_former(&self) -> Result<bool, FileError> {
+        let [first, second] = SUFFIXES.map(|suffix| exists(&aside(&self.0.member, suffix)));
+        Ok(first? || second?)
+    }
+
+    /// Deletes the files of former members that have the timeline of this member. Call it when this member votes. Returns
+    /// `false` if there are such files, and this member does not know its timeline yet.
+    ///
+    /// # Errors
+    /// If they cannot be read or deleted.
+    pub fn delete_former(&self) -> Result<bool, FileError> {
+        let Some(timeline) = self.timeline()? else { return Ok(!self.has_former()?) };
+        for suffix in SUFFIXES {
+            let member = aside(&self.0.member, suffix);
+            if !exists(&member)? {
+                continue;
+            }
+            if read_timeline(&member.join("snap"))? != Some(timeline) {
+                warn!(path = %member.display(), "autopilot keeps the files of a former member: they have another timeline");
+                continue;
+            }
+            self.directories().try_for_each(|directory| delete(&aside(directory, suffix)))?;
+            info!(path = %member.display(), "autopilot has deleted the files of the former member");
+        }
+        Ok(true)
+    }
+
+    /// Returns the stored id. A database beside it is empty, because Raft has never run.
+    pub(crate) fn stored_id(&self) -> Result<Option<MemberId>, FileError> {
+        let path = self.id_path();
+        let id = match fs::read_to_string(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+            text => text.and_then(|text| text.trim_end().parse().map_err(io::Error::other)),
+        };
+        id.map(Some).map_err(failed("read", &path))
+    }
+
+    /// Draws an id, and replaces the stored one with it atomically.
+    pub(crate) fn store_new_id(&self) -> Result<MemberId, FileError> {
+        let (id, path) = (draw_id(rand::random()), self.id_path());
+        let write = || {
+            DirBuilder::new().recursive(true).mode(0o700).create(&self.0.snap)?;
+            let unfinished = path.with_extension("unfinished");
+            let mut file =
+                OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished)?;
+            file.write_all(format!("{id}\n").as_bytes())?;
+            file.sync_all()?;
+            fs::rename(&unfinished, &path)?;
+            [&path, &self.0.member].into_iter().try_for_each(|path| sync_parent(path))
+        };
+        write().map(|()| id).map_err(failed("write", &path))
+    }
+
+    pub(crate) fn has_database(&self) -> Result<bool, FileError> {
+        exists(&self.0.database)
+    }
+
+    /// Returns the timeline of the database.
+    pub(crate) fn timeline(&self) -> Result<Option<TimelineId>, FileError> {
+        read_timeline(&self.0.snap)
+    }
+
+    /// Renames the directories of the member, and returns the new path of the main one. It can be repeated after a crash.
+    pub(crate) fn set_aside(&self) -> Result<PathBuf, FileError> {
+        let suffix = SUFFIXES[usize::from(exists(&aside(&self.0.member, SUFFIXES[0]))?)];
+        for directory in self.directories() {
+            if exists(directory)? {
+                let target = aside(directory, suffix);
+                delete(&target)?;
+                let renamed = fs::rename(directory, &target).and_then(|()| sync_parent(directory));
+                renamed.map_err(failed("move aside", directory))?;
+            }
+        }
+        Ok(aside(&self.0.member, suffix))
+    }
+
+    /// Returns the directories of the member. The log comes first: a start refuses a log without a database.
+    fn directories(&self) -> impl Iterator<Item = &Path> {
+        self.0.has_wal_dir().then_some(self.0.wal.as_path()).into_iter().chain([self.0.member.as_path()])
+    }
+
+    fn id_path(&self) -> PathBuf {
+        self.0.member.join("new-id")
+    }
+}
+
+fn aside(directory: &Path, suffix: &str) -> PathBuf {
+    directory.components().as_path().with_added_extension(suffix)
+}
+
+fn read_timeline(snap: &Path) -> Result<Option<TimelineId>, FileError> {
+    Ok(etcd_snapshot::read_timeline(snap).map_err(failed("read the timeline in", snap))?.id)
+}
+
+fn exists(path: &Path) -> Result<bool, FileError> {
+    path.try_exists().map_err(failed("read", path))
+}
+
+fn delete(directory: &Path) -> Result<(), FileError> {
+    match fs::remove_dir_all(directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        deleted => deleted.map_err(failed("delete", directory)),
+    }
+}
+
+fn sync_parent(path: &Path) -> io::Result<()> {
+    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+    File::open(parent.unwrap_or_else(|| Path::new(".")))?.sync_all()
+}
+
+fn failed(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> FileError {
+    move |source| FileError { action, path: path.to_owned(), source }
+}
