@@ -5,8 +5,10 @@ mod checks;
 mod health;
 mod shared_page;
 mod vars;
+mod waiting;
 
 pub(crate) use access::AccessRules;
+pub use waiting::{WaitingApi, WaitingMember};
 
 use std::sync::Arc;
 

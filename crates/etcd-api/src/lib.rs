@@ -52,6 +52,7 @@ pub mod fuzz;
 mod router;
 
 pub use error::Error;
+pub use crate::http::{WaitingApi, WaitingMember};
 pub use options::Options;
 pub use replica::{
     Access, AccountChange, AuthService, Caller, CancelCheck, CommonName, Credentials, Deferred, Delay,

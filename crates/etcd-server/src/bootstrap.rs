@@ -1,6 +1,6 @@
 //! Finds out whether a member has a log, and otherwise which cluster the flags describe.
 
-mod discovery;
+pub(crate) mod discovery;
 pub(crate) mod probe;
 
 use std::net::IpAddr;
@@ -11,6 +11,7 @@ use etcd_config::{ClusterState, Discovery};
 use etcd_membership::Urls;
 use tracing::{info, warn};
 
+use crate::autopilot::Autopilot;
 use crate::bootstrap::probe::resolve_initial_cluster;
 use crate::disk::data_dir::DataDir;
 use crate::disk::log;
@@ -39,15 +40,21 @@ pub(crate) enum BootstrapSource {
     Log,
     /// The flags, because there is no log. They describe this cluster.
     Flags(InitialCluster),
+    /// The autopilot, because there is no usable log. It finds the cluster when the ports are open.
+    Autopilot,
 }
 
 impl BootstrapSource {
-    /// Checks whether there is a log. Otherwise resolves the initial cluster.
+    /// Checks whether there is a log. Otherwise resolves the initial cluster, unless that is left to `autopilot`.
     ///
     /// # Errors
     /// [`StartError`] if the directory cannot be read, or if the cluster cannot be resolved.
-    pub(crate) async fn find(settings: &Settings) -> Result<Self, StartError> {
-        if log::exists(&settings.paths.wal)? {
+    pub(crate) async fn find(settings: &Settings, autopilot: Option<&Autopilot>) -> Result<Self, StartError> {
+        let has_log = log::exists(&settings.paths.wal)?;
+        if let Some(autopilot) = autopilot {
+            return Ok(if has_log && !autopilot.is_removed { Self::Log } else { Self::Autopilot });
+        }
+        if has_log {
             warn_of_ignored_discovery(&settings.bootstrap.discovery, &settings.paths);
             return Ok(Self::Log);
         }
@@ -56,7 +63,7 @@ impl BootstrapSource {
 
     /// Returns whether this is the first start of the member.
     pub(crate) const fn is_first_start(&self) -> bool {
-        matches!(self, Self::Flags(_))
+        !matches!(self, Self::Log)
     }
 }
 

@@ -13,9 +13,9 @@ use etcd_config::{Config, Failure, Inspection, Setting, Source, flags, help};
 
 use crate::bootstrap::probe::check_initial_cluster;
 use crate::disk::{conversion, log};
-use crate::process;
 use crate::settings::Settings;
 use crate::start_error::StartError;
+use crate::{autopilot, process};
 
 /// The output of the command, and its exit code.
 #[derive(Debug, Default)]
@@ -63,7 +63,8 @@ async fn report(mut inspection: Inspection) -> Report {
         // A start would report this error.
         Err(_) => true,
     };
-    if !is_first_start {
+    // An autopilot needs the token, and the seeds if the member is removed.
+    if !is_first_start && !config.has_autopilot() {
         let _ = writeln!(
             output,
             "The member has data in {}: flags about the initial cluster have no effect.",
@@ -94,7 +95,9 @@ async fn report(mut inspection: Inspection) -> Report {
 /// Returns the errors that a start would report after the configuration was parsed.
 async fn start_errors(config: &Config, settings: &Settings, is_first_start: bool) -> Vec<StartError> {
     let mut problems = Vec::new();
-    if is_first_start {
+    if config.has_autopilot() {
+        problems.extend(autopilot::check(config, &settings.bootstrap, is_first_start).await);
+    } else if is_first_start {
         problems.extend(check_initial_cluster(&settings.bootstrap).await);
     }
     problems.extend(config.check_listeners().err().map(StartError::from));

@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
+use crate::autopilot::{Autopilot, Waiting};
 use crate::listeners::Port;
 use crate::process;
 use crate::settings::ClientSettings;
@@ -64,6 +65,7 @@ impl Clients {
         engine: &Engine,
         ports: ClientPorts,
         mut registry: Registry,
+        autopilot: Option<&(Autopilot, Waiting)>,
     ) -> Self {
         let replica = engine.replica();
         let api_metrics = etcd_api::metrics::Metrics::register_as(&mut registry, settings.metrics);
@@ -74,7 +76,12 @@ impl Clients {
         #[cfg(feature = "v2")]
         let v2 = v2_router(&mut registry, engine);
 
-        let mut api = Api::new(replica, settings.api.clone(), api_metrics, Arc::new(registry));
+        let registry = Arc::new(registry);
+        let mut api = Api::new(replica, settings.api.clone(), api_metrics, Arc::clone(&registry));
+        if let Some((autopilot, waiting)) = autopilot {
+            api = api.with_http(autopilot.monitor.router());
+            waiting.set_registry(registry);
+        }
         #[cfg(feature = "v2")]
         if settings.enable_v2 {
             api = api.with_http(v2);

@@ -8,13 +8,13 @@ pub(crate) mod log;
 use std::time::Duration;
 
 use etcd_apply::{ClusterState, Machine};
-use etcd_bootstrap::InitialCluster;
-use etcd_membership::{Cluster, ClusterId, MemberId};
+use etcd_bootstrap::{InitialCluster, Mode};
+use etcd_membership::{Cluster, ClusterId, MemberId, OriginId, Timeline, TimelineId};
 use etcd_replica::{Identity, Stored};
 use etcd_storage::{Compression, Storage};
 use tracing::{info, warn};
 
-use crate::bootstrap::{self, BootstrapSource};
+use crate::bootstrap::BootstrapSource;
 use crate::disk::force_new_cluster::make_only_member;
 use crate::disk::log::{LogOpenError, OpenLog};
 use crate::process;
@@ -43,20 +43,36 @@ pub(crate) struct DiskSettings {
 
 /// Converts a member of Go's etcd, creates the directories, and opens the database and the WAL in them.
 ///
+/// `find_cluster` is only awaited if neither a log nor `bootstrap` names the cluster.
+///
 /// # Errors
 /// [`StartError`] if one of them cannot be used.
-pub(crate) async fn open(bootstrap: BootstrapSource, settings: &Settings) -> Result<Stored, StartError> {
+pub(crate) async fn open(
+    bootstrap: BootstrapSource,
+    settings: &Settings,
+    find_cluster: impl Future<Output = Result<InitialCluster, StartError>>,
+) -> Result<Stored, StartError> {
     conversion::run(settings)?;
     settings.paths.prepare()?;
-    match bootstrap {
-        BootstrapSource::Flags(initial) => create(settings, initial),
-        BootstrapSource::Log => reopen(settings).await,
-    }
+    let stored = match bootstrap {
+        BootstrapSource::Flags(initial) => Some(create(settings, initial)?),
+        BootstrapSource::Log => reopen(settings)?,
+        BootstrapSource::Autopilot => None,
+    };
+    let stored = match stored {
+        Some(stored) => stored,
+        None => create(settings, find_cluster.await?)?,
+    };
+    // Also without an autopilot: an earlier start may have had one.
+    settings.paths.autopilot_files().use_up_id()?;
+    Ok(stored)
 }
 
 fn create(settings: &Settings, initial: InitialCluster) -> Result<Stored, StartError> {
     let cluster = ClusterState::new(Cluster::new(initial.cluster_id, []));
     let (storage, machine) = open_machine(settings, &cluster)?;
+    let origin = (initial.mode == Mode::New).then_some(OriginId::EMPTY);
+    settings.paths.set_timeline(Timeline { origin, id: initial.timeline })?;
     let log = log::begin(&settings.paths.wal, settings.disk.wal, &initial)?;
     let identity = Identity {
         member_id: initial.local_id,
@@ -67,7 +83,8 @@ fn create(settings: &Settings, initial: InitialCluster) -> Result<Stored, StartE
     Ok(Stored { identity, snap_dir: settings.paths.snap.clone(), storage, machine, cluster, wal, recovered })
 }
 
-async fn reopen(settings: &Settings) -> Result<Stored, StartError> {
+/// Opens the log and the database. Returns `None` if the log was blank; it is removed then.
+fn reopen(settings: &Settings) -> Result<Option<Stored>, StartError> {
     let paths = &settings.paths;
     info!(wal_dir = %paths.wal.display(), "server has already been initialized; the initial-* flags are ignored");
     paths.require_database()?;
@@ -76,12 +93,19 @@ async fn reopen(settings: &Settings) -> Result<Stored, StartError> {
     let cluster = ClusterState::new(Cluster::new(ClusterId::new(0), []));
     let (storage, machine) = open_machine(settings, &cluster)?;
     let mut log = log::reopen(&paths.wal, settings.disk.wal, &machine)?;
-    if log::is_blank(&log) {
+    // A member without entries knows no peers, so it would never learn of its removal. An autopilot gives it a new id,
+    // which makes it safe to forget its term and vote.
+    let is_unused = settings.engine.autopilot.is_some() && machine.applied() == 0;
+    if log::is_blank(&log) || (is_unused && log::has_no_entries(&log)) {
         warn!("the log is empty: the first start was interrupted and is repeated");
         drop(log);
         log::discard(&paths.wal)?;
         drop((storage, machine));
-        return create(settings, bootstrap::resolve(settings).await?);
+        // The autopilot would take a database without a log for data that must be kept.
+        if is_unused {
+            paths.discard_database()?;
+        }
+        return Ok(None);
     }
     let cluster_id = ClusterId::new(log.metadata.cluster_id);
     cluster.name(cluster_id);
@@ -91,6 +115,8 @@ async fn reopen(settings: &Settings) -> Result<Stored, StartError> {
             return Err(StartError::ForceRemoved { member_id });
         }
         make_only_member(&mut log, &settings.peers.advertise_urls).map_err(LogOpenError::from)?;
+        // After the log: a member that still has its peers must keep their timeline.
+        paths.set_timeline(Timeline { origin: None, id: Some(TimelineId::new(rand::random())) })?;
     }
     let known = cluster.members();
     let members = if known.is_empty() { log::founding_members(&log.recovered.entries) } else { known };
@@ -100,7 +126,7 @@ async fn reopen(settings: &Settings) -> Result<Stored, StartError> {
         has_worked: log.recovered.hard_state.term > 1,
     };
     let OpenLog { wal, recovered, .. } = log;
-    Ok(Stored { identity, snap_dir: paths.snap.clone(), storage, machine, cluster, wal, recovered })
+    Ok(Some(Stored { identity, snap_dir: paths.snap.clone(), storage, machine, cluster, wal, recovered }))
 }
 
 fn open_machine(settings: &Settings, cluster: &ClusterState) -> Result<(Storage, Machine), StartError> {

@@ -25,6 +25,14 @@ pub enum ListenError {
         /// The reason. It is part of the text, so it is not a source.
         cause: io::Error,
     },
+    /// There is no file descriptor for a second handle of a port.
+    #[error("cannot share the port {address}")]
+    Share {
+        /// The address.
+        address: String,
+        /// The reason.
+        source: io::Error,
+    },
 }
 
 /// An open port or unix socket.
@@ -39,6 +47,17 @@ pub(crate) struct Port {
     pub(crate) address: String,
     /// The file of the unix socket. It must be dropped after the listener.
     pub(crate) file: Option<SocketFile>,
+}
+
+impl Port {
+    /// Returns a second handle of the port. The file of a unix socket stays with the first one.
+    pub(crate) fn try_clone(&self) -> Result<Self, ListenError> {
+        let address = self.address.clone();
+        match self.listener.try_clone() {
+            Ok(listener) => Ok(Self { listener, address, file: None, ..*self }),
+            Err(source) => Err(ListenError::Share { address, source }),
+        }
+    }
 }
 
 /// Opens a port for each URL.

@@ -9,7 +9,7 @@ use std::process::ExitCode;
 
 use etcd_config::help::Versions;
 use etcd_config::{Config, Failure, Invocation, LogFormat, LogLevel, Notice, help};
-use etcd_server::{API_VERSION, ExitReason, Member, cores, default_host, log_settings};
+use etcd_server::{API_VERSION, ExitReason, cores, default_host, log_settings};
 use etcd_telemetry::logging::{self, Format, LogError, Output, Rotation};
 use etcd_telemetry::profiles;
 use tokio::signal::unix::{SignalKind, signal};
@@ -127,8 +127,8 @@ fn run(mut config: Config, notices: &[Notice]) -> ExitCode {
 
 async fn serve(config: &Config) -> ExitCode {
     log_settings(config, VERSIONS);
-    let member = match Member::start(config).await {
-        Ok(member) => member,
+    let reason = match Box::pin(etcd_server::run(config, shutdown_signal())).await {
+        Ok(reason) => reason,
         Err(failure) => {
             error!(error = %failure, "failed to start etcd");
             for line in failure.lines() {
@@ -137,7 +137,7 @@ async fn serve(config: &Config) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    match member.run(shutdown_signal()).await {
+    match reason {
         ExitReason::Stopped => ExitCode::SUCCESS,
         ExitReason::Removed => {
             warn!("the member has been permanently removed from the cluster");

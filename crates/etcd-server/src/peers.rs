@@ -5,9 +5,10 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Router;
 use etcd_http::{Routes, Workers};
 use etcd_membership::Urls;
-use etcd_replica::{Engine, Network};
+use etcd_replica::Network;
 use etcd_tls::Tls;
 use etcd_transport::port_options;
 use tokio::task::JoinSet;
@@ -84,9 +85,9 @@ pub(crate) struct Peers {
 
 impl Peers {
     /// Serves the peer ports until [`Peers::drain`].
-    pub(crate) fn serve(settings: &PeerSettings, ports: Vec<Port>, tls: &MemberTls, engine: &Engine) -> Self {
+    pub(crate) fn serve(settings: &PeerSettings, ports: Vec<Port>, tls: &MemberTls, routes: Router) -> Self {
         let (mut tasks, drain) = (JoinSet::new(), CancellationToken::new());
-        let routes = Routes(engine.peer_routes());
+        let routes = Routes(routes);
         let secure = tls.secure_peer_port(settings.port());
         for Port { listener, is_tls, address, file, .. } in ports {
             info!(address, is_tls, "serving peer traffic");

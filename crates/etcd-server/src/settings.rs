@@ -125,6 +125,8 @@ impl Settings {
             feature_gates: _,
             auto_compaction_retention: _,
             auto_compaction_mode: _,
+            // It outlives a member, so `Autopilot::start` reads it.
+            autopilot: _,
             // The binary sets up logging before it starts a member.
             logger: _,
             log_outputs: _,
@@ -243,6 +245,7 @@ impl Settings {
             warning_apply_duration: *warning_apply_duration,
             strict_reconfig_check: *strict_reconfig_check,
             tasks,
+            autopilot: None,
         };
         let mut api = etcd_api::Options::default();
         api.max_request_bytes = *max_request_bytes;

@@ -23,6 +23,23 @@ pub enum StartError {
     /// The initial cluster is not valid, or this member cannot join it.
     #[error("{}", .0.etcd_text())]
     Bootstrap(#[from] BootstrapError),
+    /// The value of `--cluster-size` is not valid.
+    #[error("--cluster-size={value}")]
+    ClusterSize {
+        /// The value.
+        value: u64,
+        /// The reason.
+        source: etcd_autopilot::SizeError,
+    },
+    /// `--cluster-size-file` cannot be used.
+    #[error(transparent)]
+    ClusterSizeFile(#[from] etcd_newcomer::SizeFileError),
+    /// The autopilot cannot search for the cluster.
+    #[error(transparent)]
+    Search(#[from] etcd_newcomer::SearchError),
+    /// A file of the autopilot cannot be used.
+    #[error(transparent)]
+    AutopilotFile(#[from] etcd_newcomer::FileError),
     /// The name server for DNS discovery cannot be used.
     #[error("error setting up initial cluster: {0}")]
     NameServer(#[from] etcd_net::ResolverError),
@@ -125,6 +142,7 @@ impl StartError {
                     .to_owned()
             }
             Self::Storage(etcd_storage::OpenError::Locked { .. })
+            | Self::Search(etcd_newcomer::SearchError::Lock(ConvertError::Locked { .. }))
             | Self::Log(LogOpenError::Open(etcd_wal::OpenError::Locked { .. })) => {
                 "another etcd process uses this --data-dir; stop it, or choose another directory".to_owned()
             }

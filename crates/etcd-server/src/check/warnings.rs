@@ -56,6 +56,7 @@ pub(super) fn find(config: &Config, is_first_start: bool, disk: &MeasuredDisk) -
     }
     let members = config.initial_cluster.parse().map_or(0, |map: UrlsMap| map.len());
     if is_first_start
+        && !config.has_autopilot()
         && config.initial_cluster_state == ClusterState::New
         && members > 0
         && members.is_multiple_of(2)

@@ -7,6 +7,8 @@ use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use etcd_convert::Location;
+use etcd_membership::Timeline;
+use etcd_newcomer::Files;
 use tracing::warn;
 
 /// The paths in a data directory. They are the same as in etcd.
@@ -88,6 +90,27 @@ impl DataDir {
         Ok(())
     }
 
+    /// Replaces the timeline of the database.
+    ///
+    /// # Errors
+    /// `Unusable` if it cannot be written.
+    pub(crate) fn set_timeline(&self, timeline: Timeline) -> Result<(), DataDirError> {
+        etcd_snapshot::write_timeline(&self.snap, timeline).map_err(|source| unusable(&self.snap, source))
+    }
+
+    /// Returns the files that the autopilot keeps here.
+    pub(crate) fn autopilot_files(&self) -> Files {
+        Files(self.0.clone())
+    }
+
+    /// Removes a database to which nothing was applied.
+    ///
+    /// # Errors
+    /// `Unusable` if it cannot be removed.
+    pub(crate) fn discard_database(&self) -> Result<(), DataDirError> {
+        fs::remove_file(&self.database).map_err(|source| unusable(&self.database, source))
+    }
+
     /// Checks that the database exists.
     ///
     /// # Errors
@@ -128,6 +151,7 @@ fn unexpected_entries(path: &Path) -> Result<Vec<String>, DataDirError> {
         match name.to_str() {
             Some("member" | "fixtures" | "lost+found") => {}
             Some("proxy") => return Err(DataDirError::Proxy { path: path.to_owned() }),
+            Some(name) if Files::is_former(name) => {}
             _ if etcd_convert::is_kept(&name) => {}
             _ => unexpected.push(name.to_string_lossy().into_owned()),
         }

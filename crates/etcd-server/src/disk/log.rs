@@ -106,8 +106,12 @@ pub(crate) fn reopen(dir: &Path, options: Options, machine: &Machine) -> Result<
 /// Returns whether the log is empty. In this case, the member stopped before its first entry was durable. It has not
 /// acknowledged anything, so it can start again like a new member.
 pub(crate) fn is_blank(log: &OpenLog) -> bool {
-    let recovered = &log.recovered;
-    recovered.mark.index == 0 && recovered.entries.is_empty() && recovered.hard_state.term == 0
+    has_no_entries(log) && log.recovered.hard_state.term == 0
+}
+
+/// Returns whether the log has neither entries nor a snapshot mark. It may have a term and a vote.
+pub(crate) fn has_no_entries(log: &OpenLog) -> bool {
+    log.recovered.mark.index == 0 && log.recovered.entries.is_empty()
 }
 
 /// Returns the members in the first entries of a new cluster. The transport connects to them until these entries are

@@ -43,7 +43,8 @@ pub fn log_settings(config: &Config, versions: Versions<'_>) {
         host_whitelist = config.host_whitelist.join(","),
         initial_cluster = config.initial_cluster,
         initial_cluster_state = format!("{:?}", config.initial_cluster_state).to_lowercase(),
-        initial_cluster_token = config.initial_cluster_token,
+        // With an autopilot, the token admits new members.
+        initial_cluster_token = if config.has_autopilot() { "***" } else { &config.initial_cluster_token },
         quota_backend_bytes = config.quota_backend_bytes,
         max_request_bytes = config.max_request_bytes,
         max_concurrent_streams = config.max_concurrent_streams,
