@@ -23,6 +23,14 @@ groups:
         annotations:
           summary: 'Member {{ $labels.instance }} is down.'
 
+      # Only members with --cluster-size have these metrics. One that has not joined yet knows no voters.
+      - alert: EtcdClusterBelowSize
+        expr: max by (job) (etcd_autopilot_cluster_size) - max by (job) (etcd_autopilot_voters) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.job }} is below its size. Missing voters: {{ $value }}.'
+
       - alert: EtcdLeaderChangesOften
         expr: max by (job) (increase(etcd_server_leader_changes_seen_total[15m])) > 3
         labels: {severity: warning}

@@ -43,6 +43,21 @@ tests:
           - exp_labels: {job: etcd, severity: critical}
             exp_annotations: {summary: 'Cluster etcd accepts no writes: only 1 members are running.'}
 
+  - name: a cluster of three has a surplus member that waits, and then loses a voter
+    interval: 1m
+    input_series:
+      - {series: 'etcd_autopilot_cluster_size{job="etcd", instance="a"}', values: '3x60'}
+      - {series: 'etcd_autopilot_voters{job="etcd", instance="a"}', values: '3x30 2x30'}
+      - {series: 'etcd_autopilot_cluster_size{job="etcd", instance="d"}', values: '3x60'}
+      - {series: 'etcd_autopilot_voters{job="etcd", instance="d"}', values: '0x60'}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: EtcdClusterBelowSize}
+      - eval_time: 50m
+        alertname: EtcdClusterBelowSize
+        exp_alerts:
+          - exp_labels: {job: etcd, severity: warning}
+            exp_annotations: {summary: 'Cluster etcd is below its size. Missing voters: 1.'}
+
   - name: a full database, its alarm, and a member that lags
     interval: 1m
     input_series:

@@ -34,6 +34,7 @@ tests! {
     "EtcdQuorumLost": the_quorum_is_lost,
     "EtcdNoLeader": a_member_is_cut_off,
     "EtcdMemberDown": a_member_is_killed,
+    "EtcdClusterBelowSize": members_of_a_larger_size_do_not_start,
     "EtcdLeaderChangesOften": the_leader_changes,
     "EtcdAlarmRaised": the_database_is_full,
     "EtcdDatabaseNearlyFull": the_database_is_nearly_full,
@@ -97,6 +98,16 @@ fn a_member_is_killed(alert: Alert) -> Fired {
     let quiet = alert.wait_until_quiet(specs(&cluster), || {});
     cluster.kill(0).unwrap();
     quiet.fires(Some(0), || {})
+}
+
+fn members_of_a_larger_size_do_not_start(alert: Alert) -> Fired {
+    let lone = SingleMember::new();
+    let file = lone.scratch.join("size");
+    std::fs::write(&file, "1").unwrap();
+    let _member = lone.start_with(&[&format!("--cluster-size-file={}", file.display())]);
+    let quiet = alert.wait_until_quiet(vec![lone.spec.clone()], || {});
+    std::fs::write(&file, "3").unwrap();
+    quiet.fires(None, || {})
 }
 
 fn the_leader_changes(alert: Alert) -> Fired {

@@ -50,7 +50,7 @@ fn every_metric_exists() {
     cluster.wait_for_metric(0, "etcd_debugging_server_alarms", |alarms| alarms > 0.0);
     let mut lone = SingleMember::new();
     lone.spec.security = Security::Auto;
-    let _server = lone.start();
+    let _server = lone.start_with(&["--cluster-size=1"]);
     let pages = [cluster.member(0).probe(), &lone.probe()].map(|probe| probe.metrics().unwrap());
     let has = |name: &str| pages.iter().any(|page| page.value(name).is_some());
 
