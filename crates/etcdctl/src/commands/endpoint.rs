@@ -1,5 +1,7 @@
 //! `etcdctl endpoint`
 
+mod wait;
+
 use std::time::Instant;
 
 use clap::{Args, Subcommand};
@@ -38,6 +40,12 @@ enum Command {
         #[arg(long, default_value = "0", value_parser = integer, value_name = "REVISION")]
         rev: i64,
     },
+    /// Wait until a cluster with --cluster-size has this size; without --command-timeout, there is no time limit
+    Wait {
+        /// The number of voters
+        #[arg(long, value_parser = clap::value_parser!(u8).range(1..), value_name = "NUMBER")]
+        voters: u8,
+    },
 }
 
 pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), Failure> {
@@ -47,6 +55,7 @@ pub(super) async fn run(context: &Context, arguments: Arguments) -> Result<(), F
         Command::Health => health(context, &client, &endpoints).await,
         Command::Status => status(context, &client, &endpoints).await,
         Command::HashKv { rev } => hashes(context, &client, &endpoints, rev).await,
+        Command::Wait { voters } => wait::run(context, &client, &endpoints, voters).await,
     }
 }
 
