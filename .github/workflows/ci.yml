@@ -28,6 +28,9 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: azure/setup-helm@v4
+        with:
+          version: v4.2.0
       - run: cargo install --locked cargo-nextest --version 0.9.143
       # Installs the foreign programs, and runs `cargo xtask ci` with all tests.
       - run: bash .ci/run
@@ -51,4 +54,7 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+      - uses: azure/setup-helm@v4
+        with:
+          version: v4.2.0
       - run: ${{ matrix.command }}

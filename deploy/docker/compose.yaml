@@ -23,6 +23,9 @@ x-cluster: &cluster
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   ETCD_INITIAL_CLUSTER: infra0=http://infra0:2380,infra1=http://infra1:2380,infra2=http://infra2:2380
   ETCD_INITIAL_CLUSTER_TOKEN: etcd-compose
+  ETCD_CLUSTER_SIZE: "3"
+  # Change this to "existing" when the cluster runs. Then members that have all lost their data do not found an empty one.
+  ETCD_INITIAL_CLUSTER_STATE: new
   ETCD_AUTO_COMPACTION_RETENTION: 1h
 
 # Clients on this machine connect to 127.0.0.1:2379, :2389 and :2399. Containers use the names of the members.

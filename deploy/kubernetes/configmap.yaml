@@ -1,8 +1,9 @@
+# Generated from deploy/chart by `cargo xtask manifests`.
+# The members read their size from a file, so a change restarts none of them.
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: etcd
+  name: etcd-size
   labels: {app.kubernetes.io/name: etcd}
 data:
-  # Only set this to `existing` while a member with an empty volume joins the cluster: see deploy/README.md.
-  initial-cluster-state: new
+  cluster-size: "3"

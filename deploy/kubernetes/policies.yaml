@@ -1,14 +1,4 @@
-# Allows maintenance to stop only one member at a time, so that the cluster keeps its majority.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: etcd
-  labels: {app.kubernetes.io/name: etcd}
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: {app.kubernetes.io/name: etcd}
----
+# Generated from deploy/chart by `cargo xtask manifests`.
 # Only members can connect to the peer port. Clients need the label etcd-client=true and must be in this namespace.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -28,7 +18,8 @@ spec:
         - {port: 2380}
     - from:
         - podSelector:
-            matchLabels: {etcd-client: "true"}
+            matchLabels:
+              etcd-client: "true"
       ports:
         - {port: 2379}
     # Metrics and health checks, for Prometheus in all namespaces. This port does not serve keys.
@@ -46,3 +37,14 @@ spec:
     - ports:
         - {port: 53, protocol: UDP}
         - {port: 53, protocol: TCP}
+---
+# Allows maintenance to stop only one member at a time, so that the cluster keeps its majority.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: etcd
+  labels: {app.kubernetes.io/name: etcd}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: etcd}

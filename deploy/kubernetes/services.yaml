@@ -1,4 +1,5 @@
-# For clients. http://etcd:2379 connects to a member that is ready.
+# Generated from deploy/chart by `cargo xtask manifests`.
+# For clients. It connects to a member that is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,8 +10,8 @@ spec:
   ports:
     - {name: client, port: 2379}
 ---
-# For members. It creates a DNS name for each pod, such as etcd-0.etcd-peers. The names must exist before the pods are
-# ready, because the members of a new cluster only become ready after they have found each other.
+# For members. It creates a DNS name for each pod, such as etcd-0.etcd-peers, and the SRV records in which they find
+# each other. The records must exist before the pods are ready, because a member only becomes ready in a cluster.
 apiVersion: v1
 kind: Service
 metadata:
@@ -22,5 +23,5 @@ spec:
   selector: {app.kubernetes.io/name: etcd}
   ports:
     - {name: client, port: 2379}
-    - {name: peer, port: 2380}
+    - {name: etcd-server, port: 2380}
     - {name: metrics, port: 2381}

@@ -9,7 +9,7 @@ use std::time::Duration;
 use hickory_server::Server;
 use hickory_server::net::runtime::TokioRuntimeProvider;
 use hickory_server::proto::ProtoError;
-use hickory_server::proto::rr::rdata::{A, SOA, SRV};
+use hickory_server::proto::rr::rdata::{A, PTR, SOA, SRV};
 use hickory_server::proto::rr::{LowerName, Name, RData, Record};
 use hickory_server::store::in_memory::InMemoryZoneHandler;
 use hickory_server::zone_handler::{AxfrPolicy, Catalog, ZoneType};
@@ -32,6 +32,7 @@ pub struct Zone {
 enum Answer {
     Address(Ipv4Addr),
     Service { target: String, port: u16 },
+    Pointer(String),
 }
 
 /// A zone cannot be served.
@@ -62,9 +63,23 @@ impl Zone {
 
     /// Adds a record `_<service>._tcp.<zone> SRV 0 0 <port> <target>`.
     #[must_use]
-    pub fn service(mut self, service: &str, target: &str, port: u16) -> Self {
-        let name = format!("_{service}._tcp.{}", self.origin);
+    pub fn service(self, service: &str, target: &str, port: u16) -> Self {
+        let origin = self.origin.clone();
+        self.service_of(&origin, service, target, port)
+    }
+
+    /// Like [`service`](Self::service), for a domain in the zone.
+    #[must_use]
+    pub fn service_of(mut self, domain: &str, service: &str, target: &str, port: u16) -> Self {
+        let name = format!("_{service}._tcp.{domain}");
         self.records.push((name, Answer::Service { target: target.to_owned(), port }));
+        self
+    }
+
+    /// Adds the name of an address (PTR). The zone must contain `in-addr.arpa`, as the root zone `.` does.
+    #[must_use]
+    pub fn pointer(mut self, ip: Ipv4Addr, host: &str) -> Self {
+        self.records.push((Name::from(ip).to_ascii(), Answer::Pointer(host.to_owned())));
         self
     }
 
@@ -78,6 +93,7 @@ impl Zone {
             let data = match answer {
                 Answer::Address(ip) => RData::A(A(*ip)),
                 Answer::Service { target, port } => RData::SRV(SRV::new(0, 0, *port, name(target)?)),
+                Answer::Pointer(host) => RData::PTR(PTR(name(host)?)),
             };
             zone.upsert_mut(Record::from_rdata(name(owner)?, TTL, data), 0);
         }
@@ -96,6 +112,8 @@ fn name(text: &str) -> Result<Name, ProtoError> {
 #[derive(Debug)]
 pub struct DnsServer {
     address: SocketAddr,
+    /// Copies of the sockets, which keep the port while the zone is replaced.
+    sockets: (UdpSocket, TcpListener),
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -125,6 +143,7 @@ impl DnsServer {
     pub fn start_on(zone: &Zone, udp: UdpSocket, tcp: TcpListener) -> Result<Self, DnsError> {
         let catalog = zone.catalog()?;
         let address = udp.local_addr()?;
+        let sockets = (udp.try_clone()?, tcp.try_clone()?);
         udp.set_nonblocking(true)?;
         tcp.set_nonblocking(true)?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -143,7 +162,17 @@ impl DnsServer {
             });
         };
         let thread = std::thread::Builder::new().name("dns".to_owned()).spawn(serve)?;
-        Ok(Self { address, stop: Some(stop), thread: Some(thread) })
+        Ok(Self { address, sockets, stop: Some(stop), thread: Some(thread) })
+    }
+
+    /// Serves another zone at the same address.
+    ///
+    /// # Errors
+    /// As [`start_on`](Self::start_on). The old zone is still served then.
+    pub fn replace(&mut self, zone: &Zone) -> Result<(), DnsError> {
+        let (udp, tcp) = &self.sockets;
+        *self = Self::start_on(zone, udp.try_clone()?, tcp.try_clone()?)?;
+        Ok(())
     }
 
     /// Returns the address on which it listens.

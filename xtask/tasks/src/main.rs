@@ -4,6 +4,7 @@
 mod bench;
 mod ci;
 mod dist;
+mod manifests;
 mod metadata;
 mod peers;
 mod skipped;
@@ -46,6 +47,8 @@ enum Command {
     },
     /// Generate docs/flags.md and docs/metrics.md
     Reference,
+    /// Generate deploy/kubernetes from the chart; needs Helm
+    Manifests,
     /// Build the release archive and the Debian packages
     Dist(dist::Options),
     /// Measure the performance of a cluster, or compare it with another etcd
@@ -62,6 +65,7 @@ fn main() -> ExitCode {
         Command::Tidy => tidy::run(),
         Command::Codegen { check } => steps::check(ci::codegen(check)).map(|()| ExitCode::SUCCESS),
         Command::Reference => test::write_reference(),
+        Command::Manifests => manifests::run(),
         Command::Dist(options) => dist::run(&options),
         Command::Bench(options) => bench::run(&options),
     };

@@ -7,10 +7,15 @@ use super::{check, deployed};
 
 #[test]
 fn manifests_have_the_schema_of_kubernetes() {
-    let Some(python) = validator() else { return };
     let files = std::fs::read_dir(deployed("kubernetes")).unwrap().map(|file| file.unwrap().path());
     let files: Vec<PathBuf> = files.collect();
     assert!(!files.is_empty());
+    check_schema(&files);
+}
+
+/// Checks that files only have objects of Kubernetes itself, without unknown fields.
+pub(super) fn check_schema(files: &[PathBuf]) {
+    let Some(python) = validator() else { return };
     check(Command::new(python).args(["-m", "kubernetes_validate", "--strict"]).args(files));
 }
 

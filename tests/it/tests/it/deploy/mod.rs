@@ -1,8 +1,10 @@
 //! Checks the files in `deploy/` with their own tools and with the server.
 
+mod chart;
 mod dashboard;
 mod failures;
 mod flags;
+pub(crate) mod helm;
 mod manifests;
 mod monitoring;
 mod prometheus;
@@ -12,11 +14,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// Returns a path below `deploy/`.
-fn deployed(path: &str) -> PathBuf {
+pub(crate) fn deployed(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../deploy").join(path).canonicalize().unwrap()
 }
 
-fn read(path: &str) -> String {
+pub(crate) fn read(path: &str) -> String {
     std::fs::read_to_string(deployed(path)).unwrap()
 }
 

@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use serde_json::Value;
+
+use crate::deploy::read;
+
 /// The image, and the settings of one container.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Container {
@@ -19,7 +23,8 @@ pub(super) struct Container {
 
 impl Container {
     /// Reads the image. Its volumes are the directory `volume` of the host.
-    pub(super) fn of_image(dockerfile: &str) -> Self {
+    pub(super) fn of_image() -> Self {
+        let dockerfile = read("docker/Dockerfile");
         let mut image = Self { directory: "/".to_owned(), ..Self::default() };
         for line in dockerfile.lines().filter(|line| !line.starts_with('#')) {
             match line.split_once(' ').expect("an instruction") {
@@ -42,6 +47,33 @@ impl Container {
             }
         }
         image
+    }
+
+    /// Returns the first container of a pod. Each volume is the directory of the host with the volume's name.
+    /// `value_from` returns the value of a variable from its source, or `None` if the variable is not set.
+    pub(super) fn of_pod(spec: &Value, value_from: impl Fn(&Value) -> Option<String>) -> Self {
+        let (mut pod, container) = (Self::of_image(), &spec["containers"][0]);
+        for variable in list(&container["env"]) {
+            let value = variable["value"].as_str().map(str::to_owned);
+            if let Some(value) = value.or_else(|| value_from(&variable["valueFrom"])) {
+                pod.environment.insert(text(&variable["name"]).to_owned(), value);
+            }
+        }
+        // A command replaces both the entry point and the command of the image.
+        if let Some(command) = words(&container["command"]) {
+            (pod.entrypoint, pod.command) = (command, Vec::new());
+        }
+        pod.command = words(&container["args"]).unwrap_or(pod.command);
+        for word in pod.entrypoint.iter_mut().chain(&mut pod.command) {
+            for (name, value) in &pod.environment {
+                *word = word.replace(&format!("$({name})"), value);
+            }
+        }
+        for mount in list(&container["volumeMounts"]) {
+            pod.mounts.insert(text(&mount["mountPath"]).to_owned(), text(&mount["name"]).to_owned());
+        }
+        pod.user = spec["securityContext"]["runAsUser"].as_u64().unwrap_or_default();
+        pod
     }
 
     /// Returns the script that starts the container on a host.
@@ -81,4 +113,18 @@ impl Container {
             words.collect::<String>()
         )
     }
+}
+
+pub(super) fn text(value: &Value) -> &str {
+    value.as_str().expect("a text")
+}
+
+/// Returns a list of texts, or `None` if the key is missing.
+pub(super) fn words(value: &Value) -> Option<Vec<String>> {
+    serde_json::from_value(value.clone()).expect("a list of texts")
+}
+
+/// Returns the items of a list; none if the key is missing.
+pub(super) fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
 }

@@ -1,54 +1,22 @@
-//! Starts the members in `deploy/` with the files that belong together: the image with each manifest, and the units
-//! with their environment file. Pods and containers find each other by name.
+//! Starts the members in `deploy/` with the files that belong together: the image with the compose file and with
+//! kubeadm's pod, and the units with their environment file. The chart and its manifests are in `kubernetes`.
 
 use etcd_it::{is_go_3_4, peer_etcd};
 use etcd_testkit::{Authority, Leaf};
 use serde_json::{Value, json};
 
-use super::container::Container;
+use super::container::{Container, text, words};
 use super::ground::Ground;
 use super::machines::{Machines, Running};
 use super::network::Network;
+use crate::deploy::read;
 
 const HOSTS: [&str; 3] = ["infra0", "infra1", "infra2"];
 
 const HEALTH: [&str; 4] = ["etcdctl", "endpoint", "health", "--cluster"];
 
-/// Also replaces a pod that has lost its volume, as described in `deploy/README.md`.
-#[test]
-fn pods_form_a_cluster() {
-    let (manifest, settings) = (yaml("kubernetes/statefulset.yaml"), yaml("kubernetes/configmap.yaml"));
-    let spec = &manifest["spec"]["template"]["spec"];
-    let pod = |n: usize, state: &str| {
-        pod(spec, |source| match source["fieldRef"]["fieldPath"].as_str() {
-            Some("metadata.name") => format!("etcd-{n}"),
-            Some("metadata.namespace") => "default".to_owned(),
-            _ if source["configMapKeyRef"]["key"] == "initial-cluster-state" => state.to_owned(),
-            _ => panic!("{source}"),
-        })
-    };
-    let names = |n: usize| vec![format!("etcd-{n}.etcd-peers"), format!("etcd-{n}.etcd-peers.default.svc")];
-    let state = text(&settings["data"]["initial-cluster-state"]);
-    let Some(mut machines) = hosts(names) else { return };
-    let mut members = start(&mut machines, |n| pod(n, state).start());
-    for (n, host) in HOSTS.into_iter().enumerate() {
-        machines.run(host, &pod(n, state).exec(&HEALTH));
-        for probe in ["startupProbe", "livenessProbe", "readinessProbe"] {
-            check_probe(&machines, host, text(&spec["containers"][0][probe]["httpGet"]["path"]));
-        }
-    }
-
-    members.remove(1).stop();
-    machines.run("infra1", "rm -r data");
-    let mut refused = machines.start("infra1", &pod(1, state).start());
-    refused.wait_for_output("has already been bootstrapped");
-    assert_eq!(refused.exit_code(), Some(1));
-    machines.run("infra0", "etcdctl member remove $(etcdctl member list | grep etcd-1, | cut -d, -f1)");
-    machines.run("infra0", "etcdctl member add etcd-1 --peer-urls=http://etcd-1.etcd-peers:2380");
-    machines.run("infra1", "rm -rf data");
-    members.push(machines.start("infra1", &pod(1, "existing").start()));
-    machines.run("infra1", "etcdctl endpoint health --cluster");
-}
+/// Only succeeds if the members have a cluster size.
+const WAIT: [&str; 5] = ["etcdctl", "endpoint", "wait", "--voters=3", "--command-timeout=30s"];
 
 /// The static pod has the flags and mounts that kubeadm writes. Go's etcd has run in its directory before.
 #[test]
@@ -90,7 +58,7 @@ fn the_image_replaces_that_of_kubeadm() {
             { "name": "pki", "mountPath": "/etc/kubernetes/pki/etcd" },
         ]);
         let container = json!({ "command": in_pod(format!("etcd {flags} {more}")), "volumeMounts": mounts });
-        let pod = pod(&json!({ "containers": [container] }), |source| panic!("{source}"));
+        let pod = Container::of_pod(&json!({ "containers": [container] }), |source| panic!("{source}"));
         let member = machines.start("infra0", &pod.start());
         member.wait_for_output("ready to serve client requests");
         for path in ["/livez", "/readyz"] {
@@ -109,7 +77,7 @@ fn containers_form_a_cluster() {
     let file = yaml("docker/compose.yaml");
     let service = |n: usize| &file["services"][format!("infra{n}")];
     let container = |n: usize| {
-        let mut container = image();
+        let mut container = Container::of_image();
         let environment = service(n)["environment"].as_object().unwrap();
         container
             .environment
@@ -123,6 +91,7 @@ fn containers_form_a_cluster() {
     };
     let Some(mut machines) = hosts(|n| vec![format!("infra{n}")]) else { return };
     let _members = start(&mut machines, |n| container(n).start());
+    machines.run("infra0", &container(0).exec(&WAIT));
     for (n, host) in HOSTS.into_iter().enumerate() {
         let check = words(&service(n)["healthcheck"]["test"]).unwrap();
         assert_eq!(check[0], "CMD");
@@ -135,8 +104,8 @@ fn containers_form_a_cluster() {
 #[test]
 fn the_image_alone_keeps_its_data_in_the_volume() {
     let Some(mut machines) = hosts(|n| vec![format!("infra{n}")]) else { return };
-    let _member = machines.start("infra0", &image().start());
-    machines.run("infra0", &image().exec(&HEALTH));
+    let _member = machines.start("infra0", &Container::of_image().start());
+    machines.run("infra0", &Container::of_image().exec(&HEALTH));
     machines.run("infra0", "test -f volume/default.etcd/member/snap/db");
 }
 
@@ -145,7 +114,7 @@ fn the_image_alone_keeps_its_data_in_the_volume() {
 fn the_units_form_a_cluster_and_save_a_backup() {
     let unit = read("systemd/etcd.service");
     let service = |n: usize| {
-        let mut service = image();
+        let mut service = Container::of_image();
         let own = read("systemd/etcd.env");
         let own = own.lines().filter(|line| !line.starts_with('#')).map(|line| {
             if line.starts_with("ETCD_INITIAL_CLUSTER=") {
@@ -170,37 +139,13 @@ fn the_units_form_a_cluster_and_save_a_backup() {
     };
     let Some(mut machines) = hosts(|n| vec![format!("infra{n}")]) else { return };
     let _members = start(&mut machines, service);
+    machines.run("infra0", &WAIT.join(" "));
     machines.run("infra0", "etcdctl endpoint health --cluster");
 
     let backup = read("systemd/etcd-backup.service");
     let command = values(&backup, "ExecStart").next().unwrap().replace("$$", "$").replace("%%", "%");
     machines.run("infra0", &format!("STATE_DIRECTORY=backup {command}"));
     machines.run("infra0", "for file in backup/*.db; do etcdutl snapshot status $file; done");
-}
-
-/// Returns the first container of a pod. `value_from` returns the value of a variable from its source.
-fn pod(spec: &Value, value_from: impl Fn(&Value) -> String) -> Container {
-    let (mut pod, container) = (image(), &spec["containers"][0]);
-    for variable in container["env"].as_array().into_iter().flatten() {
-        let value =
-            variable["value"].as_str().map_or_else(|| value_from(&variable["valueFrom"]), str::to_owned);
-        pod.environment.insert(text(&variable["name"]).to_owned(), value);
-    }
-    // A command replaces both the entry point and the command of the image.
-    if let Some(command) = words(&container["command"]) {
-        (pod.entrypoint, pod.command) = (command, Vec::new());
-    }
-    pod.command = words(&container["args"]).unwrap_or(pod.command);
-    for word in pod.entrypoint.iter_mut().chain(&mut pod.command) {
-        for (name, value) in &pod.environment {
-            *word = word.replace(&format!("$({name})"), value);
-        }
-    }
-    for mount in container["volumeMounts"].as_array().unwrap() {
-        pod.mounts.insert(text(&mount["mountPath"]).to_owned(), text(&mount["name"]).to_owned());
-    }
-    pod.user = spec["securityContext"]["runAsUser"].as_u64().unwrap_or_default();
-    pod
 }
 
 fn check_probe(machines: &Machines, host: &str, path: &str) {
@@ -229,28 +174,11 @@ fn start(machines: &mut Machines, script: impl Fn(usize) -> String) -> Vec<Runni
     HOSTS.iter().enumerate().map(|(n, host)| machines.start(host, &script(n))).collect()
 }
 
-fn image() -> Container {
-    Container::of_image(&read("docker/Dockerfile"))
-}
-
 /// Returns the values of a key in a unit.
 fn values<'a>(unit: &'a str, key: &'a str) -> impl Iterator<Item = &'a str> {
     unit.lines().filter_map(move |line| line.strip_prefix(key)?.strip_prefix('='))
 }
 
-fn read(path: &str) -> String {
-    std::fs::read_to_string(format!("{}/../../deploy/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap()
-}
-
 fn yaml(path: &str) -> Value {
     serde_saphyr::from_str(&read(path)).unwrap()
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().expect("a text")
-}
-
-/// Returns a list of texts, or `None` if the key is missing.
-fn words(value: &Value) -> Option<Vec<String>> {
-    serde_json::from_value(value.clone()).expect("a list of texts")
 }

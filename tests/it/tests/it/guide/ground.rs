@@ -8,7 +8,7 @@ use super::hosts::Addresses;
 use super::machines::is_server;
 use super::network::Network;
 
-/// The hosts infra0 to infra3, myetcd and discovery.
+/// The hosts infra0 to infra4, myetcd and discovery.
 pub(super) enum Ground {
     /// In network namespaces, with the addresses and names of the guide.
     Namespaces(Network),

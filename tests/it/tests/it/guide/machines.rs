@@ -68,7 +68,7 @@ pub(super) struct Machines {
     count: usize,
 }
 
-const HOSTS: [&str; 6] = ["infra0", "infra1", "infra2", "infra3", "myetcd", "discovery"];
+const HOSTS: [&str; 7] = ["infra0", "infra1", "infra2", "infra3", "infra4", "myetcd", "discovery"];
 
 impl Machines {
     pub(super) fn new(ground: Ground) -> Self {
@@ -93,18 +93,20 @@ impl Machines {
         }
     }
 
-    /// Removes all files of the hosts. All hosts use the directories `certs` and `backup` of the first one.
+    /// Removes all files of the hosts. All hosts use the directories `certs`, `backup` and `config` of the first one.
     pub(super) fn empty(&self) {
         let first = self.directory("infra0");
         for host in HOSTS {
             let directory = self.directory(host);
             let _there_or_not = std::fs::remove_dir_all(&directory);
             std::fs::create_dir_all(&directory).unwrap();
-            for shared in ["certs", "backup"].into_iter().filter(|_| host != "infra0") {
+            for shared in ["certs", "backup", "config"].into_iter().filter(|_| host != "infra0") {
                 std::os::unix::fs::symlink(first.join(shared), directory.join(shared)).unwrap();
             }
         }
-        std::fs::create_dir(first.join("backup")).unwrap();
+        for shared in ["backup", "config"] {
+            std::fs::create_dir(first.join(shared)).unwrap();
+        }
     }
 
     pub(super) fn directory(&self, host: &str) -> PathBuf {

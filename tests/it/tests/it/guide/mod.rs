@@ -10,6 +10,7 @@ mod document;
 mod errors;
 mod ground;
 pub(crate) mod hosts;
+mod kubernetes;
 mod machines;
 mod network;
 mod original;

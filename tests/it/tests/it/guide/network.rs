@@ -1,7 +1,7 @@
 //! Runs the hosts of the guide as network namespaces, with their own addresses and names.
 
 use std::io;
-use std::net::{TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, TcpListener, UdpSocket};
 use std::path::PathBuf;
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -10,11 +10,12 @@ use etcd_testkit::{DnsServer, Zone};
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 /// Name and address of each host.
-const HOSTS: [(&str, &str); 6] = [
+const HOSTS: [(&str, &str); 7] = [
     ("infra0", "10.0.1.10"),
     ("infra1", "10.0.1.11"),
     ("infra2", "10.0.1.12"),
     ("infra3", "10.0.1.13"),
+    ("infra4", "10.0.1.14"),
     ("myetcd", "10.0.1.5"),
     ("discovery", "10.0.1.6"),
 ];
@@ -25,7 +26,7 @@ const NAMES: &str =
 
 const NAME_SERVER: &str = "10.0.1.53";
 
-/// Six hosts and a DNS server on one bridge. They are removed when this is dropped.
+/// Seven hosts and a DNS server on one bridge. They are removed when this is dropped.
 pub(super) struct Network {
     prefix: String,
     dns: Option<DnsServer>,
@@ -82,11 +83,24 @@ impl Network {
 
     /// Adds names to a host, which all hosts can resolve.
     pub(super) fn add_names(&self, host: &str, names: &[String]) {
-        let address = HOSTS.iter().find(|(name, _)| *name == host).expect("a host of the guide").1;
+        let address = address(host);
         for (other, _) in HOSTS {
             let path = self.files(other).join("hosts");
             let text = std::fs::read_to_string(&path).unwrap() + &format!("{address} {}\n", names.join(" "));
             std::fs::write(path, text).unwrap();
+        }
+    }
+
+    /// Replaces all DNS records.
+    pub(super) fn set_zone(&mut self, zone: &Zone) {
+        self.dns.as_mut().expect("the name server runs").replace(zone).unwrap();
+    }
+
+    /// Adds lines to `/etc/resolv.conf` of all hosts.
+    pub(super) fn configure_resolvers(&self, lines: &str) {
+        for (host, _) in HOSTS {
+            let path = self.files(host).join("resolv.conf");
+            std::fs::write(&path, std::fs::read_to_string(&path).unwrap() + lines).unwrap();
         }
     }
 
@@ -110,6 +124,11 @@ impl Drop for Network {
         }
         let _removed = ip(&format!("netns del {}", self.namespace("hub")));
     }
+}
+
+/// Returns the address of a host.
+pub(super) fn address(host: &str) -> Ipv4Addr {
+    HOSTS.iter().find(|(name, _)| *name == host).expect("a host of the guide").1.parse().unwrap()
 }
 
 fn ip(arguments: &str) -> bool {
