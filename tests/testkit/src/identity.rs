@@ -54,10 +54,12 @@ impl ProcessId {
         (state.started == self.started && state.is_alive() && boot_id() == self.boot).then_some(state)
     }
 
-    /// Returns whether the process is running or paused.
+    /// Returns whether the process is running or paused. After a kill, it is alive until its last thread has ended,
+    /// because it keeps its ports and locks until then.
     #[must_use]
     pub fn is_alive(&self) -> bool {
-        self.state().is_some()
+        Self::of(self.pid).as_ref() == Some(self)
+            && ProcessState::of_threads(self.pid).any(|thread| thread.is_alive())
     }
 
     /// Returns whether all threads of the process are stopped by SIGSTOP. A thread that waits for the disk
