@@ -1,9 +1,11 @@
 //! A cluster of real processes on loopback.
 
 mod faults;
+mod waits;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
@@ -18,10 +20,7 @@ use crate::ports::{ReservedPort, reserve_ports};
 use crate::probe::Probe;
 use crate::process::{Launch, Process, ProcessError};
 use crate::spec::{MemberSpec, Security};
-use crate::tail::last_lines;
-use crate::wait::{WaitError, wait_until};
-
-const LOG_LINES: usize = 8;
+use crate::wait::WaitError;
 
 /// Ports of a member: for clients, for peers, for failpoints, and behind the network between members.
 const PORTS: usize = 4;
@@ -232,6 +231,32 @@ impl Cluster {
         let specs: Vec<_> = self.members.iter().map(|member| member.spec.clone()).collect();
         let mut arguments = specs[index].arguments(&specs, "etcd-testkit");
         arguments.extend(self.options.arguments.iter().cloned());
+        self.launch(index, arguments, failpoints)
+    }
+
+    /// Starts a stopped member with `flags` instead of those of a new cluster. They come last, so they can also replace
+    /// its name or an argument of the builder.
+    ///
+    /// # Errors
+    /// As [`start`](Self::start).
+    pub fn start_with_flags(&mut self, index: usize, flags: &[String]) -> Result<(), ClusterError> {
+        let mut arguments = self.members[index].spec.own_arguments();
+        arguments.extend(self.options.arguments.iter().cloned());
+        arguments.extend(flags.iter().map(OsString::from));
+        self.launch(index, arguments, "")
+    }
+
+    /// Lets a member run another server from its next start.
+    pub fn set_binary(&mut self, index: usize, binary: &Path) {
+        self.options.other_binaries.insert(index, binary.to_owned());
+    }
+
+    fn launch(
+        &mut self,
+        index: usize,
+        mut arguments: Vec<OsString>,
+        failpoints: &str,
+    ) -> Result<(), ClusterError> {
         if self.network.is_some()
             && let Some(flag) = arguments.iter().position(|argument| argument == "--listen-peer-urls")
         {
@@ -268,69 +293,6 @@ impl Cluster {
         self.end(index, |process| process.terminate(deadline))
     }
 
-    /// Waits until exactly one member is the leader and all others know a leader. Returns its index. Stopped
-    /// and paused members are ignored.
-    ///
-    /// # Errors
-    /// If this state is not reached before the deadline.
-    pub fn wait_for_leader(&mut self) -> Result<usize, ClusterError> {
-        self.wait("one leader that every running member knows", |members| {
-            let mut leaders = Vec::new();
-            for (index, member) in members.iter().enumerate().filter(|(_, member)| member.is_active()) {
-                let metrics = member.probe.metrics().map_err(|error| error.to_string())?;
-                if metrics.is_leader() {
-                    leaders.push(index);
-                } else if !metrics.has_leader() {
-                    return Err(format!("{} knows no leader", member.spec.name));
-                }
-            }
-            match leaders[..] {
-                [leader] => Ok(leader),
-                _ => Err(format!("{} members are leaders", leaders.len())),
-            }
-        })
-    }
-
-    /// Waits until the member reports that it is healthy.
-    ///
-    /// # Errors
-    /// If it is not healthy before the deadline.
-    pub fn wait_for_health(&mut self, index: usize) -> Result<(), ClusterError> {
-        let what = format!("{} to be healthy", self.members[index].spec.name);
-        self.wait(&what, |members| match members[index].probe.health() {
-            Ok(true) => Ok(()),
-            Ok(false) => Err("it is not healthy".to_owned()),
-            Err(error) => Err(error.to_string()),
-        })
-    }
-
-    /// Waits for a state of the cluster, see [`wait_until`]. Fails early if a started member exits.
-    ///
-    /// # Errors
-    /// If the state is not reached. The error contains the last log lines of every member.
-    pub fn wait<T>(
-        &mut self,
-        what: &str,
-        mut check: impl FnMut(&[Member]) -> Result<T, String>,
-    ) -> Result<T, ClusterError> {
-        let members = &mut self.members;
-        let outcome = wait_until(what, self.options.deadline, || match first_ended(members) {
-            Some(ended) => Ok(Err(ended)),
-            None => check(members).map(Ok),
-        });
-        let ended = match outcome {
-            Ok(Ok(value)) => return Ok(value),
-            Ok(Err(ended)) => Ok(ended),
-            Err(error) => Err(error),
-        };
-        self.failed.set(true);
-        let logs = self.last_log_lines();
-        Err(match ended {
-            Ok((member, status)) => ClusterError::Ended { member, status, what: what.to_owned(), logs },
-            Err(source) => ClusterError::Wait { source, logs },
-        })
-    }
-
     fn end(
         &mut self,
         index: usize,
@@ -344,18 +306,6 @@ impl Cluster {
         let status = how(process).map_err(|source| ClusterError::Process { member: name, source })?;
         member.process = None;
         Ok(status)
-    }
-
-    fn last_log_lines(&self) -> String {
-        let mut text = String::new();
-        for member in &self.members {
-            text += &format!("--- {} ({})\n", member.spec.name, member.log.display());
-            for line in last_lines(&member.log, LOG_LINES) {
-                text += &line;
-                text.push('\n');
-            }
-        }
-        text
     }
 }
 
@@ -374,16 +324,4 @@ impl Drop for Cluster {
 /// Returns the security of the member with this index.
 fn security(of_all: &[Security], index: usize) -> Security {
     of_all.get(index).or_else(|| of_all.last()).cloned().unwrap_or_default()
-}
-
-/// Returns the name and exit status of a started member that has exited.
-fn first_ended(members: &mut [Member]) -> Option<(String, String)> {
-    members.iter_mut().find_map(|member| {
-        let name = member.spec.name.clone();
-        match member.process.as_mut()?.exit_status() {
-            Ok(None) => None,
-            Ok(Some(status)) => Some((name, status.to_string())),
-            Err(error) => Some((name, error.to_string())),
-        }
-    })
 }

@@ -51,6 +51,8 @@ mod service;
 mod spec;
 mod system;
 mod tail;
+#[cfg(feature = "clusters")]
+mod voters;
 mod wait;
 
 pub use binary::{BinaryError, server_binary};
@@ -70,7 +72,7 @@ pub use identity::{ProcessId, SignalError};
 pub use metrics::Metrics;
 pub use ports::{ReservedPort, reserve_ports};
 #[cfg(feature = "clusters")]
-pub use probe::{PeerMember, Probe, ProbeError, Version};
+pub use probe::{PeerMember, Probe, ProbeError, Readiness, Version};
 pub use process::{Launch, Process, ProcessError};
 pub use rustix::process::Signal;
 #[cfg(feature = "clusters")]
@@ -79,4 +81,6 @@ pub use service::{DiscoveryService, ServiceError, TokenService};
 pub use spec::{Certificates, MemberSpec, Security, initial_cluster};
 pub use system::{ProcessState, Usage, command_line, listener_on};
 pub use tail::last_lines;
+#[cfg(feature = "clusters")]
+pub use voters::voter_ids;
 pub use wait::{WaitError, wait_until};

@@ -45,6 +45,12 @@ impl Metrics {
         self.value("etcd_server_is_leader") == Some(1.0)
     }
 
+    /// Returns whether the member reports that it is a learner.
+    #[must_use]
+    pub fn is_learner(&self) -> bool {
+        self.value("etcd_server_is_learner") == Some(1.0)
+    }
+
     /// Returns whether the member knows a leader.
     #[must_use]
     pub fn has_leader(&self) -> bool {

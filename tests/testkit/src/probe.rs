@@ -30,6 +30,15 @@ pub struct Version {
     pub cluster: String,
 }
 
+/// The response of `/readyz`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Readiness {
+    /// The member serves clients.
+    Ready,
+    /// The member does not serve clients. The text of the response says why.
+    NotReady(String),
+}
+
 /// One entry of `/members` on the peer port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerMember {
@@ -150,6 +159,27 @@ impl Probe {
         match json.as_ref().and_then(|json| json["health"].as_str()) {
             Some(word) => Ok(word == "true"),
             None => Err(ProbeError::UnexpectedResponse { url, body }),
+        }
+    }
+
+    /// Returns whether `/livez` reports that the member is live.
+    ///
+    /// # Errors
+    /// If there is no response.
+    pub fn is_live(&self) -> Result<bool, ProbeError> {
+        Ok(self.get(&format!("{}/livez", self.client_url))?.0 == 200)
+    }
+
+    /// Requests `/readyz` on the client port.
+    ///
+    /// # Errors
+    /// If there is no response, or its status is neither 200 nor 503.
+    pub fn readiness(&self) -> Result<Readiness, ProbeError> {
+        let url = format!("{}/readyz", self.client_url);
+        match self.get(&url)? {
+            (200, _) => Ok(Readiness::Ready),
+            (503, reason) => Ok(Readiness::NotReady(reason)),
+            (status, _) => Err(ProbeError::Status { url, status }),
         }
     }
 
