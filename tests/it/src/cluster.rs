@@ -60,9 +60,18 @@ impl TestCluster {
     /// # Panics
     /// If hashes differ at the same revision, or the revisions are not equal before the deadline.
     pub fn equal_hashes(&mut self, runtime: &Runtime) -> (i64, u32) {
+        let all: Vec<_> = (0..self.0.members().len()).collect();
+        self.equal_hashes_of(runtime, &all)
+    }
+
+    /// Like [`equal_hashes`](Self::equal_hashes), for the members with these indexes.
+    ///
+    /// # Panics
+    /// As [`equal_hashes`](Self::equal_hashes).
+    pub fn equal_hashes_of(&mut self, runtime: &Runtime, indexes: &[usize]) -> (i64, u32) {
         let seen = self.0.wait("every member to have the same revision", |members| {
             let mut seen = Vec::new();
-            for member in members {
+            for member in indexes.iter().map(|index| &members[*index]) {
                 let response = runtime.block_on(hash_kv(member.spec().client_url(), 0))?;
                 seen.push((response.revision, response.compacted, response.hash));
             }

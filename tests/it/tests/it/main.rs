@@ -3,6 +3,8 @@
 #[cfg(test)]
 mod auth;
 #[cfg(test)]
+mod autopilot;
+#[cfg(test)]
 mod availability;
 #[cfg(test)]
 mod backups;

@@ -31,6 +31,18 @@ use crate::load::wait_for_more;
 const CLIENTS: usize = 6;
 /// Timeout of a request. After it, the result is unknown.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
+/// The pause of a gentle client after each response.
+const GENTLE_PAUSE: Duration = Duration::from_millis(40);
+
+/// The behaviour of the clients.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pace {
+    /// They send any request to any member, without a pause.
+    Full,
+    /// They pause, and after an error they only read from that member until it responds. The cost of the search grows
+    /// with the operations times the writes with an unknown result, so long tests need this.
+    Gentle,
+}
 
 /// The running clients.
 #[derive(Default)]
@@ -50,7 +62,7 @@ struct Shared {
 impl Clients {
     /// Starts the clients. Each has a connection to every member, and makes random choices with a seed from
     /// `random`.
-    pub(super) fn start(runtime: &Runtime, urls: &[String], random: &mut StdRng) -> Self {
+    pub(super) fn start(runtime: &Runtime, urls: &[String], pace: Pace, random: &mut StdRng) -> Self {
         let shared = Arc::new(Shared::default());
         let connect = |url: &String| {
             let endpoint = Endpoint::from_shared(url.clone()).expect("a URL");
@@ -61,7 +73,7 @@ impl Clients {
             .map(|_| {
                 let members = urls.iter().map(connect).collect();
                 let random = StdRng::seed_from_u64(random.random());
-                runtime.spawn(work(members, random, Arc::clone(&shared)))
+                runtime.spawn(work(members, pace, random, Arc::clone(&shared)))
             })
             .collect();
         Self { shared, tasks }
@@ -116,14 +128,20 @@ pub(super) fn change(event: &Event) -> (i64, Change) {
     (changed.mod_revision, (key, value))
 }
 
-async fn work(mut members: Vec<KvClient<Channel>>, mut random: StdRng, shared: Arc<Shared>) {
+async fn work(mut members: Vec<KvClient<Channel>>, pace: Pace, mut random: StdRng, shared: Arc<Shared>) {
     // For each key, the revision of its last change that this client has read.
     let mut seen = [0; KEYS];
+    let mut has_failed = vec![false; members.len()];
     while !shared.over.load(Ordering::Relaxed) {
-        let op = choose(&mut random, &shared, &seen);
+        let mut op = choose(&mut random, &shared, &seen);
         let member = random.random_range(0..members.len());
+        if pace == Pace::Gentle && has_failed[member] {
+            op = Op::Get(op.keys()[0]);
+        }
         let id = shared.history.lock().unwrap().call(op);
-        match send(&mut members[member], op).await {
+        let outcome = send(&mut members[member], op).await;
+        has_failed[member] = outcome.is_err();
+        match outcome {
             Ok(output) => {
                 for (key, pair) in op.keys().into_iter().zip(&output.pairs) {
                     let modified = pair.map_or(0, |pair| pair.modified);
@@ -131,6 +149,9 @@ async fn work(mut members: Vec<KvClient<Channel>>, mut random: StdRng, shared: A
                 }
                 shared.history.lock().unwrap().complete(id, output);
                 shared.responses.fetch_add(1, Ordering::Relaxed);
+                if pace == Pace::Gentle {
+                    tokio::time::sleep(GENTLE_PAUSE).await; // between two looks
+                }
             }
             Err(status) => {
                 if matches!(op, Op::Get(_)) || was_not_sent(&status) {

@@ -7,16 +7,16 @@ use rand::Rng as _;
 use rand::rngs::StdRng;
 use tokio::runtime::Runtime;
 
-use super::clients::{self, Clients};
+use super::clients::{self, Clients, Pace};
 use super::model::{Log, Store};
 use super::watchers::Watchers;
 
 /// Maximum number of steps of the search for each operation. Usually it needs about ten.
 const BUDGET: usize = 200;
 
-/// Three members and clients that write, read and watch without a pause. [`Load::judge`] checks their responses.
-pub(super) struct Load {
-    pub(super) cluster: TestCluster,
+/// A cluster, and clients that write, read and watch. [`Load::judge`] checks their responses.
+pub(crate) struct Load {
+    pub(crate) cluster: TestCluster,
     pub(super) runtime: Runtime,
     pub(super) clients: Clients,
     pub(super) watchers: Watchers,
@@ -38,12 +38,28 @@ impl Load {
     }
 
     /// Starts the clients of a cluster that runs.
-    pub(super) fn start_on(mut cluster: TestCluster, runtime: Runtime) -> Self {
+    pub(super) fn start_on(cluster: TestCluster, runtime: Runtime) -> Self {
+        let all: Vec<_> = (0..cluster.members().len()).collect();
+        Self::start_clients(cluster, runtime, &all, Pace::Full)
+    }
+
+    /// Starts gentle clients of a cluster in which only the members `running` run so far. They use the others as soon as these
+    /// respond.
+    pub(crate) fn start_gently(cluster: TestCluster, running: &[usize]) -> Self {
+        Self::start_clients(cluster, runtime(), running, Pace::Gentle)
+    }
+
+    fn start_clients(mut cluster: TestCluster, runtime: Runtime, running: &[usize], pace: Pace) -> Self {
         let mut random = seeded();
-        let (first, _) = cluster.equal_hashes(&runtime);
-        let clients = Clients::start(&runtime, &cluster.client_urls(), &mut random);
+        let (first, _) = cluster.equal_hashes_of(&runtime, running);
+        let clients = Clients::start(&runtime, &cluster.client_urls(), pace, &mut random);
         let watchers = Watchers::start(&runtime, &cluster.client_urls(), first, &mut random);
         Self { cluster, runtime, clients, watchers, random, first, log: Log::new() }
+    }
+
+    /// Waits until the clients have got `more` further responses.
+    pub(crate) fn wait_for_responses(&self, more: usize) {
+        self.clients.wait_for_responses(more);
     }
 
     /// Replaces the clients that watch by clients of these endpoints.
@@ -60,13 +76,19 @@ impl Load {
 
     /// Stops the clients. Checks that all members have the same data, that no acknowledged write is lost, that
     /// the responses are linearizable, and that the watches have kept their guarantees.
-    pub(super) fn judge(mut self) {
+    pub(super) fn judge(self) {
+        let all: Vec<_> = (0..self.cluster.members().len()).collect();
+        self.judge_members(&all);
+    }
+
+    /// Like [`judge`](Self::judge), if only these members are left. Returns the cluster.
+    pub(crate) fn judge_members(mut self, members: &[usize]) -> TestCluster {
         let history = std::mem::take(&mut self.clients).stop(&self.runtime);
         let operations = history.operations();
         let unknown = operations.iter().filter(|operation| operation.output.is_none()).count();
         eprintln!("{} operations, {unknown} of them with an unknown result", operations.len());
-        let (revision, _) = self.cluster.equal_hashes(&self.runtime);
-        let member = self.random.random_range(0..3);
+        let (revision, _) = self.cluster.equal_hashes_of(&self.runtime, members);
+        let member = members[self.random.random_range(0..members.len())];
         self.read_log(member, revision);
         let store = Store { first: self.first, log: self.log };
         let lost: Vec<_> = operations.iter().filter(|operation| store.has_lost(operation)).collect();
@@ -78,5 +100,6 @@ impl Load {
             panic!("{verdict:?}; the history is in {}", scratch.join("history").display());
         }
         self.watchers.judge(&self.runtime, &store.log, revision);
+        self.cluster
     }
 }

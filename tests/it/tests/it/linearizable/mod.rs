@@ -14,7 +14,7 @@ use etcd_it::{cluster, is_go_3_4};
 use rand::Rng as _;
 
 use crate::proxy::grpc::proxy;
-use load::Load;
+pub(crate) use load::Load;
 
 const FAULTS: usize = 6;
 
