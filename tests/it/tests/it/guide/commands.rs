@@ -26,9 +26,31 @@ fn run_document(ground: fn() -> Ground) {
         return;
     }
     let mut machines = Machines::new(ground());
-    for section in sections(&read("clustering.md")) {
-        run(&mut machines, &section);
+    for section in sections(&read("clustering.md")).iter().filter(|section| !is_about_autopilot(section)) {
+        run(&mut machines, section);
     }
+}
+
+/// These sections need the `etcdctl` of this workspace. The members get shorter times than in the document.
+#[test]
+fn the_commands_for_the_autopilot() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: the document: it describes this server, not Go's etcd");
+        return;
+    }
+    let mut machines = Machines::new(Ground::best());
+    machines.use_own_tools();
+    machines.variables.push(("ETCD_STABILIZATION_TIME".to_owned(), "1s".to_owned()));
+    let sections: Vec<_> = sections(&read("clustering.md")).into_iter().filter(is_about_autopilot).collect();
+    assert_eq!(sections.len(), 2);
+    for section in &sections {
+        assert!(section.steps.iter().all(|step| !step.script.contains(" member ")), "{section:?}");
+        run(&mut machines, section);
+    }
+}
+
+fn is_about_autopilot(section: &Section) -> bool {
+    section.steps.iter().any(|step| step.script.contains("--cluster-size"))
 }
 
 /// Runs the document with the tools of this workspace. `systemctl stop etcd` stops the server that was

@@ -17,7 +17,7 @@ impl Addresses {
         let file = File::create(std::env::temp_dir().join("etcd-it-guide.lock")).unwrap();
         file.lock().unwrap();
         wait_until("the guide's addresses to be free", DEADLINE, || {
-            for host in 10..14 {
+            for host in 10..15 {
                 for port in [2379, 2380] {
                     let address = format!("127.0.1.{host}:{port}");
                     TcpListener::bind(&address).map_err(|error| format!("{address}: {error}"))?;
