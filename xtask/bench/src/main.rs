@@ -5,6 +5,7 @@
 //! affects both. `etcd-testkit` starts the clusters on loopback, unless `--endpoints` names a running one.
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line tool")]
 
+mod autopilot;
 mod beside;
 mod catch_up;
 mod compare;
@@ -20,6 +21,7 @@ mod measures;
 mod memory;
 mod options;
 mod pacer;
+mod pauses;
 mod progress;
 mod report;
 mod round;
@@ -42,6 +44,7 @@ fn main() -> ExitCode {
         Command::List(options) => list::run(&options),
         Command::CatchUp(options) => catch_up::run(&options),
         Command::Failover(options) => failover::run(&options),
+        Command::Autopilot(options) => autopilot::run(&options),
         Command::Memory(options) => memory::run(&options),
         Command::Storage(options) => storage::run(&options),
         Command::Suite(options) => suite::run(&options),

@@ -13,7 +13,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use self::shape::Shape;
 use crate::load::{Kind, Load};
 
-pub(crate) use self::cluster::{CatchUp, Event, Failover};
+pub(crate) use self::cluster::{Autopilot, CatchUp, Event, Failover};
 pub(crate) use self::run::{Run, Spread};
 pub(crate) use self::storage::{Group, Storage};
 
@@ -55,6 +55,8 @@ pub(crate) enum Command {
     CatchUp(CatchUp),
     /// Measure how long writes pause when the leader is killed, stopped, or hands over
     Failover(Failover),
+    /// Measure how fast members with --cluster-size found a cluster, and replace a member that has lost its data
+    Autopilot(Autopilot),
     /// Measure disk use, disk traffic, starts, compactions and new members with much data
     Storage(Storage),
     /// Run all loads of docs/benchmarks.md and print the tables as Markdown

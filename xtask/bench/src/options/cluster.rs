@@ -70,3 +70,17 @@ pub(crate) struct Failover {
     #[arg(long, value_name = "PATH")]
     pub(crate) against: Option<PathBuf>,
 }
+
+/// Measures how fast members with `--cluster-size` found a cluster and replace a member.
+#[derive(Debug, Args)]
+pub(crate) struct Autopilot {
+    /// Puts per second during a replacement, to all members in turn
+    #[arg(long, default_value_t = 300, value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    pub(crate) rate: u64,
+    /// Rounds; each has new clusters
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=1000))]
+    pub(crate) rounds: u64,
+    /// The server to start [default: $ETCD_BIN]
+    #[arg(long, value_name = "PATH")]
+    pub(crate) binary: Option<PathBuf>,
+}
