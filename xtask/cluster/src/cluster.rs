@@ -1,5 +1,6 @@
 //! `cargo xtask cluster`: runs a cluster of real members on this machine, in the background.
 
+mod autopilot;
 mod bootstrap;
 mod control;
 mod down;
@@ -52,6 +53,17 @@ enum Action {
     Pause(Members),
     /// Resume paused members with SIGCONT
     Resume(Members),
+    /// Kill a member, remove its data, start it again, and wait until it has its vote back
+    Wipe {
+        /// The name of a member, or `leader`
+        member: String,
+    },
+    /// Change the number of members, and wait until all of them vote
+    Resize {
+        /// The new number; it must be odd
+        #[arg(value_parser = clap::value_parser!(u16).range(1..=99))]
+        size: u16,
+    },
     /// Stop all members; keeps data and logs unless --purge is given
     Down(down::Options),
 }
@@ -74,6 +86,8 @@ pub(crate) fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Action::Start(named) => control::start(&directory, &named.members),
         Action::Pause(named) => control::pause(&directory, &named.members),
         Action::Resume(named) => control::resume(&directory, &named.members),
+        Action::Wipe { member } => autopilot::wipe(&directory, member),
+        Action::Resize { size } => autopilot::resize(&directory, size),
         Action::Down(options) => down::run(&directory, &options),
     }
 }

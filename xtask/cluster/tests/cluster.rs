@@ -1,4 +1,4 @@
-//! Tests `cargo xtask cluster` with each kind of bootstrap: `up`, `status`, `stop`, `start`, `down`. Nothing
+//! Tests `cargo xtask cluster` with each kind of bootstrap: `up`, `status`, `stop`, `start`, `wipe`, `down`. Nothing
 //! must be left.
 #![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a test")]
 
@@ -11,8 +11,8 @@ use tempfile::TempDir;
 
 const DEADLINE: Duration = Duration::from_secs(60);
 
-/// The ports of three members: their base ports differ by 10, and each uses two ports.
-const OFFSETS: [u16; 6] = [0, 1, 10, 11, 20, 21];
+/// The ports of five members: their base ports differ by 10, and each uses two ports.
+const OFFSETS: [u16; 10] = [0, 1, 10, 11, 20, 21, 30, 31, 40, 41];
 
 /// A directory for a cluster, and its ports.
 struct Place {
@@ -23,7 +23,7 @@ struct Place {
 
 impl Place {
     fn new() -> Self {
-        let ports = reserve_ports(60).unwrap();
+        let ports = reserve_ports(100).unwrap();
         let has = |port: u16| ports.iter().any(|ours| ours.get() == port);
         let base =
             ports.iter().map(ReservedPort::get).find(|base| OFFSETS.iter().all(|more| has(base + more)));
@@ -81,6 +81,12 @@ fn is_go_3_4() -> bool {
     output.stdout.starts_with(b"etcd Version: 3.4.")
 }
 
+/// Returns the id of a member in a printed table.
+fn id_in<'a>(printed: &'a str, name: &str) -> &'a str {
+    let row = printed.lines().find(|line| line.starts_with(name)).unwrap();
+    row.split_whitespace().nth(1).unwrap()
+}
+
 fn up_and_down(bootstrap: &str, tls: &str, expected: &str) {
     if is_go_3_4() {
         eprintln!("NOT TESTED: cluster up: the binary is a Go etcd");
@@ -115,6 +121,8 @@ fn up_and_down(bootstrap: &str, tls: &str, expected: &str) {
     place.ok(&["stop", "infra1"]);
     place.ok(&["start", "infra1"]);
     assert!(place.ok(&up).contains("is already running"));
+    // A member without a log gets the list of members instead.
+    assert_ne!(id_in(&place.ok(&["wipe", "infra1"]), "infra1"), id_in(&printed, "infra1"));
 
     // The discovery services have stopped.
     assert_eq!(place.processes().len(), 3, "{:?}", place.processes());
@@ -122,6 +130,33 @@ fn up_and_down(bootstrap: &str, tls: &str, expected: &str) {
     assert_eq!(down.matches("stopped infra").count(), 3, "{down}");
     assert!(!place.data().exists());
     assert_eq!(place.processes(), [""; 0]);
+}
+
+#[test]
+fn the_commands_of_the_readme_work() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: cluster wipe and resize: the binary is a Go etcd");
+        return;
+    }
+    let readme = include_str!("../../../README.md");
+    let commands = readme.lines().filter_map(|line| line.strip_prefix("cargo xtask cluster "));
+    let place = Place::new();
+    let port = place.base_port.to_string();
+    let mut processes = Vec::new();
+    for command in commands {
+        let words: Vec<_> = command.split_whitespace().take_while(|word| *word != "#").collect();
+        match words[..] {
+            ["up"] => drop(place.ok(&["up", "--base-port", &port, "--timeout", "300"])),
+            ["status"] => assert_eq!(place.cluster(&words).status.code(), Some(1), "a member is down"),
+            _ => drop(place.ok(&words)),
+        }
+        processes.push(format!("{} {}", words[0], place.processes().len()));
+    }
+    assert_eq!(
+        processes,
+        ["up 3", "kill 2", "status 2", "start 3", "wipe 3", "resize 5", "resize 3", "down 0"]
+    );
+    assert!(!place.data().exists());
 }
 
 #[test]

@@ -90,11 +90,8 @@ impl Helper {
                 let server = DnsServer::start(&zone)?;
                 let address = server.address();
                 println!("members look up _{service}._tcp.{ZONE} at the name server {address}");
-                helper.flags = vec![
-                    format!("--discovery-srv={ZONE}"),
-                    format!("--discovery-srv-nameserver={address}"),
-                    format!("--initial-cluster-token={token}"),
-                ];
+                helper.flags =
+                    vec![format!("--discovery-srv={ZONE}"), format!("--discovery-srv-nameserver={address}")];
                 helper.dns = Some(server);
             }
         }
@@ -125,10 +122,9 @@ fn is_secure(member: &MemberSpec) -> bool {
 }
 
 impl Bootstrap {
-    /// Returns the flag for the advertised peer URL, if that is not the address: SRV records contain the name
-    /// `localhost`.
-    pub(super) fn advertised(self, member: &MemberSpec) -> Option<String> {
-        let url = member.peer_url().replace("127.0.0.1", "localhost");
-        (self == Self::Dns).then(|| format!("--initial-advertise-peer-urls={url}"))
+    /// Returns the advertised peer URL of a member. SRV records contain the name `localhost`, not the address.
+    pub(super) fn peer_url(self, member: &MemberSpec) -> String {
+        let url = member.peer_url();
+        if self == Self::Dns { url.replace("127.0.0.1", "localhost") } else { url }
     }
 }

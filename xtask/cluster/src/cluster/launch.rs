@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use etcd_testkit::{Launch, Process, last_lines, wait_until};
+use etcd_testkit::{Launch, MemberSpec, Process, last_lines, wait_until};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
-use super::bootstrap::Bootstrap;
+use super::autopilot;
 use super::progress::Progress;
 use super::state::{Directory, State};
 use super::view::{self, Role};
@@ -58,19 +58,15 @@ impl<'a> Launched<'a> {
 
     /// Starts the member with this index, and saves its process in `state` and on disk.
     pub(super) fn start(&mut self, state: &mut State, index: usize) -> anyhow::Result<()> {
-        let specs: Vec<_> = state.members.iter().map(|member| self.directory.spec(state, member)).collect();
+        let spec = self.directory.spec(state, &state.members[index]);
         let log = self.directory.log(&state.members[index]);
-        let new_paths = [log.clone(), specs[index].data_dir.clone()];
+        let new_paths = [log.clone(), spec.data_dir.clone()];
         self.created.extend(new_paths.into_iter().filter(|path| !path.exists()));
+        // The member reads the size of the cluster at its start.
+        self.directory.save(state)?;
 
-        let mut arguments = if state.bootstrap == Bootstrap::Static {
-            specs[index].arguments(&specs, &format!("local-{}", state.base_port))
-        } else {
-            let found = state.bootstrap.advertised(&specs[index]).into_iter();
-            let found = found.chain(state.bootstrap_flags.iter().cloned()).map(OsString::from);
-            specs[index].own_arguments().into_iter().chain(found).collect()
-        };
-        arguments.extend(state.arguments.iter().map(OsString::from));
+        let mut arguments = spec.own_arguments();
+        arguments.extend(cluster_flags(self.directory, state, &spec).into_iter().map(OsString::from));
         let process =
             Process::start(&Launch { binary: state.binary.clone(), arguments, variables: Vec::new(), log })?;
         state.members[index].set_process(Some(process.id().clone()));
@@ -170,6 +166,26 @@ impl Drop for Launched<'_> {
             eprintln!("the command failed: killed {count} new {members} and removed their files");
         }
     }
+}
+
+/// Returns the flags with which a member finds its cluster, and then those of the user.
+fn cluster_flags(directory: &Directory, state: &State, own: &MemberSpec) -> Vec<String> {
+    let mut flags = vec![
+        format!("--initial-advertise-peer-urls={}", state.bootstrap.peer_url(own)),
+        format!("--initial-cluster-token=local-{}", state.base_port),
+    ];
+    if state.bootstrap_flags.is_empty() {
+        let specs = state.members.iter().map(|member| directory.spec(state, member));
+        let pairs: Vec<_> =
+            specs.map(|spec| format!("{}={}", spec.name, state.bootstrap.peer_url(&spec))).collect();
+        flags.push(format!("--initial-cluster={}", pairs.join(",")));
+    }
+    flags.extend(state.bootstrap_flags.iter().cloned());
+    if state.has_autopilot {
+        flags.extend(autopilot::flags(directory));
+    }
+    flags.extend(state.arguments.iter().cloned());
+    flags
 }
 
 /// Returns the word for the role of a member that was just started: it is normal that it does not respond

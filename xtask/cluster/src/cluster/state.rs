@@ -13,6 +13,7 @@ use crate::{certs, paths};
 
 const FORMAT: u32 = 1;
 const STATE_FILE: &str = "cluster.json";
+const SIZE_FILE: &str = "size";
 const LOCK_FILE: &str = ".lock";
 
 /// A cluster: its settings and its members.
@@ -29,9 +30,13 @@ pub(super) struct State {
     /// How the members found each other.
     #[serde(default)]
     pub(super) bootstrap: Bootstrap,
-    /// The flags for the bootstrap; empty if it is static.
-    #[serde(default)]
+    /// The flags for the bootstrap, during the first start. Its services end afterwards, so later starts get the list of
+    /// members.
+    #[serde(skip)]
     pub(super) bootstrap_flags: Vec<String>,
+    /// Whether the members get the size of the cluster, and so change its membership by themselves.
+    #[serde(default)]
+    pub(super) has_autopilot: bool,
     pub(super) members: Vec<Member>,
 }
 
@@ -84,14 +89,7 @@ impl State {
         base_port: u16,
         arguments: Vec<String>,
     ) -> anyhow::Result<Self> {
-        let too_high = || format!("{count} members from port {base_port} on need ports above 65535");
-        let member = |index: u16| {
-            let client_port = index.checked_mul(10)?.checked_add(base_port)?;
-            let peer_port = client_port.checked_add(1)?;
-            Some(Member { name: format!("infra{index}"), client_port, peer_port, process: None })
-        };
-        let members = (0..count).map(member).collect::<Option<_>>().with_context(too_high)?;
-        Ok(Self {
+        let mut state = Self {
             format: FORMAT,
             binary,
             base_port,
@@ -99,8 +97,25 @@ impl State {
             tls: Tls::Off,
             bootstrap: Bootstrap::Static,
             bootstrap_flags: Vec::new(),
-            members,
-        })
+            has_autopilot: false,
+            members: Vec::new(),
+        };
+        state.grow(count)?;
+        Ok(state)
+    }
+
+    /// Adds members until there are `count`.
+    pub(super) fn grow(&mut self, count: u16) -> anyhow::Result<()> {
+        let base_port = self.base_port;
+        let too_high = || format!("{count} members from port {base_port} on need ports above 65535");
+        let member = |index: u16| {
+            let client_port = index.checked_mul(10)?.checked_add(base_port)?;
+            let peer_port = client_port.checked_add(1)?;
+            Some(Member { name: format!("infra{index}"), client_port, peer_port, process: None })
+        };
+        let added: Option<Vec<_>> = (0..count).skip(self.members.len()).map(member).collect();
+        self.members.extend(added.with_context(too_high)?);
+        Ok(())
     }
 }
 
@@ -140,6 +155,22 @@ impl Directory {
     /// Returns the directory of the certificates for [`Tls::SelfSigned`].
     pub(super) fn certificates(&self) -> PathBuf {
         self.path.join("certs")
+    }
+
+    /// Creates the certificates that are missing.
+    pub(super) fn create_certificates(&self, state: &State) -> anyhow::Result<()> {
+        if state.tls != Tls::SelfSigned {
+            return Ok(());
+        }
+        certs::for_local_members(
+            &self.certificates(),
+            state.members.iter().map(|member| member.name.as_str()),
+        )
+    }
+
+    /// Returns the file from which the members read the size of the cluster.
+    pub(super) fn size_file(&self) -> PathBuf {
+        self.path.join(SIZE_FILE)
     }
 
     pub(super) fn spec(&self, state: &State, member: &Member) -> MemberSpec {
@@ -184,13 +215,12 @@ impl Directory {
         })
     }
 
-    /// Replaces the state file atomically.
+    /// Saves the state, and the size for the members.
     pub(super) fn save(&self, state: &State) -> anyhow::Result<()> {
-        let file = self.path.join(STATE_FILE);
-        let fresh = self.path.join("cluster.json.new");
-        fs::write(&fresh, serde_json::to_vec_pretty(state)?)
-            .and_then(|()| fs::rename(&fresh, &file))
-            .with_context(|| format!("cannot write {}", file.display()))
+        if state.has_autopilot {
+            replace(&self.size_file(), format!("{}\n", state.members.len()).as_bytes())?;
+        }
+        replace(&self.path.join(STATE_FILE), &serde_json::to_vec_pretty(state)?)
     }
 
     /// Locks the cluster against other commands. Creates the directory if there is none.
@@ -211,12 +241,9 @@ impl Directory {
 
     /// Removes the files of the cluster, and the directory if it is empty then.
     pub(super) fn remove(&self, state: &State) -> anyhow::Result<()> {
-        for member in &state.members {
-            removed(fs::remove_dir_all(self.path.join(&member.name)), &self.path.join(&member.name))?;
-            removed(fs::remove_file(self.log(member)), &self.log(member))?;
-        }
+        state.members.iter().try_for_each(|member| self.remove_member(member))?;
         removed(fs::remove_dir_all(self.certificates()), &self.certificates())?;
-        for name in [STATE_FILE, LOCK_FILE] {
+        for name in [STATE_FILE, SIZE_FILE, LOCK_FILE] {
             removed(fs::remove_file(self.path.join(name)), &self.path.join(name))?;
         }
         match fs::remove_dir(&self.path) {
@@ -224,6 +251,26 @@ impl Directory {
             outcome => removed(outcome, &self.path),
         }
     }
+
+    /// Removes the data and the log of a stopped member.
+    pub(super) fn remove_member(&self, member: &Member) -> anyhow::Result<()> {
+        self.remove_data(member)?;
+        removed(fs::remove_file(self.log(member)), &self.log(member))
+    }
+
+    /// Removes the data of a stopped member.
+    pub(super) fn remove_data(&self, member: &Member) -> anyhow::Result<()> {
+        let data = self.path.join(&member.name);
+        removed(fs::remove_dir_all(&data), &data)
+    }
+}
+
+/// Replaces a file atomically.
+fn replace(file: &Path, content: &[u8]) -> anyhow::Result<()> {
+    let fresh = file.with_extension("new");
+    fs::write(&fresh, content)
+        .and_then(|()| fs::rename(&fresh, file))
+        .with_context(|| format!("cannot write {}", file.display()))
 }
 
 fn removed(outcome: io::Result<()>, path: &Path) -> anyhow::Result<()> {

@@ -7,12 +7,13 @@ use std::time::Duration;
 use anyhow::{Context as _, bail};
 use clap::Args;
 
+use super::autopilot;
 use super::bootstrap::{Bootstrap, Helper, Programs};
 use super::launch::{Interrupt, Launched};
 use super::ports::check_free;
 use super::state::{Directory, State, Tls};
 use super::view::{self, Role};
-use crate::{cargo, certs, paths};
+use crate::{cargo, paths};
 
 const DEFAULT_MEMBERS: u16 = 3;
 const DEFAULT_BASE_PORT: u16 = 2379;
@@ -72,11 +73,9 @@ fn bring_up(directory: &Directory, options: &Options, before: Option<State>) -> 
     let mut state = plan(options, before.as_ref())?;
     check_free(state.members.iter().filter(|member| member.running().is_none()))?;
     state.binary = binary(options, before.as_ref())?;
+    state.has_autopilot = autopilot::is_possible(&state)?;
 
-    if state.tls == Tls::SelfSigned {
-        let names = state.members.iter().map(|member| member.name.as_str());
-        certs::for_local_members(&directory.certificates(), names)?;
-    }
+    directory.create_certificates(&state)?;
 
     let interrupt = Interrupt::catch()?;
     // Only the first start needs it: members with a log do not use discovery.
@@ -154,7 +153,7 @@ fn check_same(directory: &Directory, options: &Options, state: &State) -> anyhow
     let bootstrap = options.bootstrap.is_some_and(|way| way != state.bootstrap);
     if members || ports || bootstrap {
         bail!(
-            "the cluster in {} has {} members from port {} on; its members, ports and bootstrap cannot change; \
+            "the cluster in {} has {} members from port {} on; `up` cannot change its members, ports and bootstrap; \
             remove it first (cargo xtask cluster{} down --purge), or choose another --data",
             paths::short(directory.path()),
             state.members.len(),
@@ -224,6 +223,11 @@ fn show(directory: &Directory, state: &State) {
     let endpoints = hosts.join(",") + &security;
     let cluster = format!("cargo xtask cluster{}", directory.option());
     let etcdctl = client(&state.binary);
+    let changes = if state.has_autopilot {
+        format!("  {cluster} wipe infra0       # it loses its data, and comes back\n  {cluster} resize 5\n")
+    } else {
+        String::new()
+    };
     println!(
         "
 Try:
@@ -235,7 +239,7 @@ Try:
   {cluster} logs -f
   {cluster} kill leader
   {cluster} up                # starts the killed member again
-  {cluster} down --purge"
+{changes}  {cluster} down --purge"
     );
 }
 

@@ -15,6 +15,8 @@ use crate::table::Table;
 pub(super) enum Role {
     Leader,
     Follower,
+    /// It gets the log, but does not vote.
+    Learner,
     /// It responds, but knows no leader.
     NoLeader,
     /// It is running, but does not respond to clients yet.
@@ -30,6 +32,7 @@ impl Role {
         match self {
             Self::Leader => "leader",
             Self::Follower => "follower",
+            Self::Learner => "learner",
             Self::NoLeader => "no leader",
             Self::Starting => "not answering",
             Self::Paused => "paused",
@@ -81,6 +84,7 @@ pub(super) fn inspect_member(directory: &Directory, state: &State, member: &Memb
         Ok(metrics) => {
             let role = match (metrics.is_leader(), metrics.has_leader()) {
                 (true, _) => Role::Leader,
+                (false, true) if metrics.is_learner() => Role::Learner,
                 (false, true) => Role::Follower,
                 (false, false) => Role::NoLeader,
             };
@@ -111,6 +115,13 @@ pub(super) fn table(directory: &Directory, state: &State, rows: &[Row]) -> Strin
         text += &format!("\nthe binary was rebuilt after the start of {}\n", names.join(", "));
     }
     text
+}
+
+/// Returns the role of every member in one line.
+pub(super) fn summary(directory: &Directory, state: &State) -> String {
+    let role =
+        |member: &Member| format!("{} {}", member.name, inspect_member(directory, state, member).role.word());
+    state.members.iter().map(role).collect::<Vec<_>>().join(" · ")
 }
 
 /// `cluster status`.
