@@ -13,6 +13,10 @@ use tokio::sync::Mutex;
 /// however many clients request them.
 const PAUSE: u32 = 4;
 
+/// A build that causes a longer pause has mostly waited for a processor. The member is overloaded then, and its metrics are
+/// needed most.
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+
 /// A page that takes long to build and that any client may request. It is built on a thread for blocking work, one at a
 /// time, and is never older than the request.
 #[derive(Default)]
@@ -77,7 +81,7 @@ impl SharedPage {
             }
             let page = last.encoded(encoding);
             let took: Duration = begun.elapsed();
-            last.pause_until = last.pause_until.max(begun) + took + took * PAUSE;
+            last.pause_until = last.pause_until.max(begun) + took + (took * PAUSE).min(MAX_PAUSE);
             page
         });
         building.await.unwrap_or(Err(fmt::Error))
