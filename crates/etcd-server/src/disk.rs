@@ -114,9 +114,10 @@ fn reopen(settings: &Settings) -> Result<Option<Stored>, StartError> {
         if cluster.get().is_removed(member_id) {
             return Err(StartError::ForceRemoved { member_id });
         }
-        make_only_member(&mut log, &settings.peers.advertise_urls).map_err(LogOpenError::from)?;
-        // After the log: a member that still has its peers must keep their timeline.
+        // The timeline comes first. Otherwise a crash could leave a forced cluster with the old one, and the former
+        // members would give up their data for it. In this order, the operator only has to repeat the start.
         paths.set_timeline(Timeline { origin: None, id: Some(TimelineId::new(rand::random())) })?;
+        make_only_member(&mut log, &settings.peers.advertise_urls).map_err(LogOpenError::from)?;
     }
     let known = cluster.members();
     let members = if known.is_empty() { log::founding_members(&log.recovered.entries) } else { known };
