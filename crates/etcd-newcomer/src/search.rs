@@ -158,7 +158,7 @@ impl Search {
 
     async fn probe_seeds(&self) -> Result<Vec<Seed>, String> {
         let probe =
-            async |urls: Vec<String>| Seed { reply: self.client.probe(&urls).await, url: urls.join(",") };
+            async |url: String| Seed { reply: self.client.probe(std::slice::from_ref(&url)).await, url };
         Ok(join_all(self.options.seeds.list().await?.into_iter().map(probe)).await)
     }
 

@@ -7,15 +7,12 @@ use etcd_membership::UrlsMap;
 /// The maximum number of seeds. All of them are probed at once, several times a second.
 const MAX_SEEDS: usize = 64;
 
-/// The peer URLs of each seed.
-type SeedUrls = Vec<Vec<String>>;
-
 /// The source of the seeds.
 #[derive(Debug, Clone)]
 pub struct SeedSource {
     mechanism: Mechanism,
     /// The seeds of a static list, or of a discovery token that was read. DNS is asked in each round.
-    known: SeedUrls,
+    known: Vec<String>,
 }
 
 impl SeedSource {
@@ -50,12 +47,12 @@ impl SeedSource {
         Ok(!seeds.has_seeker)
     }
 
-    /// Returns the current seeds, or the reason why they are not known.
-    pub(crate) async fn list(&self) -> Result<SeedUrls, String> {
+    /// Returns the URLs of the current seeds, or the reason why they are not known.
+    pub(crate) async fn list(&self) -> Result<Vec<String>, String> {
         let seeds = match &self.mechanism {
             Mechanism::Dns { options, resolver } => {
                 let found = etcd_dns::find_seeds(options, resolver).await;
-                found.map_err(|error| error.to_string())?.into_iter().map(|url| vec![url]).collect()
+                found.map_err(|error| error.to_string())?
             }
             _ => self.known.clone(),
         };
@@ -66,6 +63,18 @@ impl SeedSource {
     }
 }
 
-fn urls(members: &UrlsMap) -> SeedUrls {
-    members.iter().map(|(_, urls)| urls.to_strings()).collect()
+/// Each URL is a seed. Two URLs with one name may lead to two members, and neither must hide the other.
+fn urls(members: &UrlsMap) -> Vec<String> {
+    members.iter().flat_map(|(_, urls)| urls.to_strings()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn urls_with_one_name_are_separate_seeds() {
+        let source = SeedSource::new(Mechanism::Static, "a=http://h1:1,a=http://h2:1,b=http://h3:1").unwrap();
+        assert_eq!(source.list().await.unwrap(), ["http://h1:1", "http://h2:1", "http://h3:1"]);
+    }
 }
