@@ -5,6 +5,7 @@ use std::fmt;
 use etcd_membership::{Member, MemberId};
 use serde::{Deserialize, Serialize};
 
+use crate::id::is_drawn;
 use crate::{Bar, Size};
 
 /// A member in a message for people.
@@ -99,6 +100,11 @@ pub enum Wait {
     /// The cluster has more voters than its size, and none is due for removal.
     #[error("the cluster has more voters than its size; a voter is only removed after it has stopped")]
     AboveSize,
+    /// The size is less than a quorum of this number of voters.
+    #[error(
+        "the size is less than a quorum of the {0} voters, so the surplus members must not stop together"
+    )]
+    BelowQuorum(usize),
     /// More voters are silent than the cluster may lose.
     #[error("the cluster has more voters than its size, but not all of these silent ones can be surplus: {}", list(.0))]
     Ambiguous(Vec<Peer>),
@@ -127,10 +133,13 @@ impl Wait {
                 "check --cluster-size, and the seeds in --initial-cluster, the SRV records or the discovery token"
             }
             Self::SilentSeeds(_) => {
-                "start these members; if all data is lost, use `etcdutl snapshot restore` with a backup"
+                "start these members; if all data is lost, use `etcdutl snapshot restore` with new data directories"
             }
             Self::WrongToken(_) => "give all members the same --initial-cluster-token, or correct the seeds",
-            Self::SeedWithoutAutopilot(_) => "restart a voter of this server with --cluster-size",
+            Self::SeedWithoutAutopilot(_) => {
+                "restart a voter of this server with --cluster-size; if the cluster has never served, \
+                 move the data directory of that seed away first"
+            }
             Self::TwoClusters(..) => {
                 "correct the seeds, or stop the members of the wrong cluster and keep their data"
             }
@@ -150,12 +159,19 @@ impl Wait {
                     peer.id
                 ));
             }
+            // The autopilot neither promotes nor removes a learner that an operator has added.
+            Self::OtherLearner(Peer { id, .. }) if !is_drawn(*id) => {
+                return Some(format!("run `etcdctl member promote {id}` or `etcdctl member remove {id}`"));
+            }
             Self::Full(_) => "raise --cluster-size, or stop this member",
             Self::OtherTimeline => {
                 "if the running cluster has the right data, move the data directory of this member away and restart it"
             }
             Self::BelowSize => "start the missing members",
-            Self::AboveSize => "stop the surplus members",
+            Self::AboveSize => "stop the surplus members, if they still run",
+            Self::BelowQuorum(_) => {
+                "choose a larger size first, or run `etcdctl member remove` for one member at a time"
+            }
             Self::Ambiguous(_) => {
                 "start the voters that must stay, or run `etcdctl member remove` for the others"
             }
@@ -170,7 +186,8 @@ impl Wait {
     }
 }
 
-const RESTORE: &str = "start a member that has the data, or use `etcdutl snapshot restore` with a backup";
+const RESTORE: &str =
+    "start a member that has the data, or use `etcdutl snapshot restore` with new data directories";
 
 /// Returns the action that removes a bar.
 fn lift(bar: Bar) -> &'static str {

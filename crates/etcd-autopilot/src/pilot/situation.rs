@@ -47,6 +47,9 @@ impl<'a> Situation<'a> {
             let is_full = is_caught_up && voters >= self.places(settings.size);
             return Some(if is_full { Wait::Full(voters) } else { Wait::CatchingUp });
         }
+        if voters >= 2 * settings.size.get() {
+            return Some(Wait::BelowQuorum(voters));
+        }
         if voters > settings.size.get() {
             return Some(self.surplus_voter().err().unwrap_or(Wait::AboveSize));
         }

@@ -171,6 +171,26 @@ fn a_learner_is_caught_up_after_ten_seconds_without_a_late_barrier() {
 }
 
 #[test]
+fn only_a_learner_that_was_added_by_hand_needs_the_operator() {
+    let advice = |id| Wait::OtherLearner(crate::Peer { id, name: String::new() }).advice();
+    assert_eq!(advice(id(4)), None);
+    assert!(advice(MemberId::new(4)).unwrap().contains("`etcdctl member remove 4`"));
+}
+
+#[test]
+fn no_advice_stops_a_quorum() {
+    for (voters, size, expected) in [
+        (2, 1, Wait::BelowQuorum(2)),
+        (3, 1, Wait::BelowQuorum(3)),
+        (6, 3, Wait::BelowQuorum(6)),
+        (7, 3, Wait::BelowQuorum(7)),
+        (7, 5, Wait::AboveSize),
+    ] {
+        assert_eq!(Fixture::new(voters, size).waits_for(), Some(expected.to_string()));
+    }
+}
+
+#[test]
 fn surplus_voters_are_removed_after_a_minute_if_all_sizes_agree() {
     let mut leader = Fixture::new(5, 3);
     leader.pass(100);
