@@ -23,6 +23,11 @@ pub(super) fn summary(facts: &Facts) -> String {
         .unwrap_or_default()
 }
 
+/// Returns whether the member at an endpoint has not founded or joined a cluster yet.
+pub(super) fn is_outside(asked: &Asked) -> bool {
+    asked.autopilot.as_ref().is_some_and(|status| matches!(status.state, State::Empty | State::Retired))
+}
+
 /// Adds the reasons for which members wait. Voters that give the same reason share one finding.
 pub(super) fn waits(facts: &Facts, findings: &mut Vec<Finding>) {
     for finding in facts.endpoints.iter().filter_map(|asked| wait(facts, asked)) {

@@ -92,6 +92,10 @@ fn finding(
 
 fn quorum(facts: &Facts, findings: &mut Vec<Finding>) {
     let Some(reason) = &facts.no_quorum else { return };
+    // Such members know better why they wait. Their cluster may be healthy, or may not exist yet.
+    if facts.endpoints.iter().all(autopilot::is_outside) {
+        return;
+    }
     let voters = facts.members.iter().filter(|member| !member.is_learner).count();
     let problem = match voters {
         0 => format!("does not respond ({reason})"),

@@ -189,6 +189,18 @@ fn autopilots_say_what_they_wait_for() {
         Severity::Warning,
         "host3:2379 has data, but serves no clients",
     );
+    // A member that cannot join is no reason to restore its cluster.
+    check(
+        |f| {
+            f.endpoints.truncate(1);
+            f.members.clear();
+            f.no_quorum = Some("connection closed".into());
+            f.endpoints[0].status = Err("connection closed".into());
+            f.endpoints[0].autopilot = autopilot(State::Empty, Some(&Wait::Full(3)));
+        },
+        Severity::Warning,
+        "already has its 3 voters",
+    );
 
     let mut facts = healthy();
     assert_eq!(autopilot::summary(&facts), "");
