@@ -15,7 +15,7 @@ const FLAW_SEEDS: u64 = 200;
 
 /// Returns the schedule of a seed. About a third of them is random chaos.
 fn schedule(seed: u64) -> Schedule {
-    let place = usize::try_from(seed % 25).ok().and_then(|place| Schedule::ALL.get(place));
+    let place = usize::try_from(seed % 29).ok().and_then(|place| Schedule::ALL.get(place));
     place.copied().unwrap_or(Schedule::Chaos)
 }
 
@@ -56,6 +56,18 @@ fn each_rule_is_needed() {
         (Flaw::IgnoredResponses, Schedule::Twins, Violation::RemovedLiveMember),
         (Flaw::NoWitnesses, Schedule::Twins, Expected("a member that another one hears stays")),
         (Flaw::NoQuorumCheck, Schedule::HiddenOriginal, Expected("the remaining voters must have a quorum")),
+        (Flaw::NoBarrier, Schedule::StaleCoordinator, Expected("a full cluster gets no further voter")),
+        (Flaw::AddedFirst, Schedule::NewAddress, Expected("a promotion restores the tolerance of a fault")),
+        (
+            Flaw::AddedAsVoter,
+            Schedule::SlowLearner,
+            Expected("a slow newcomer does not count for the quorum"),
+        ),
+        (
+            Flaw::NoReadyLearner,
+            Schedule::LongOutage,
+            Expected("a voter without a ready successor still counts"),
+        ),
         (Flaw::AlwaysCaughtUp, Schedule::SlowLearner, Violation::PromotedSlowLearner),
         (Flaw::NeverStuck, Schedule::SlowLearner, Expected("a stuck learner is removed")),
         (Flaw::KeptEmptyLog, Schedule::SlowLearner, NotHealed),

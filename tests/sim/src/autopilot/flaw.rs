@@ -5,12 +5,15 @@
 use etcd_autopilot::{
     Bar, JoinRequest, Newcomer, Phase, Profile, Reply, Round, Running, Seed, Settings, View, draw_id,
 };
-use etcd_membership::{Member, MemberId, TimelineId};
+use etcd_membership::{Change, Cluster, Member, MemberId, TimelineId};
 
 use super::site::{site_of, size};
 
 /// The timeline that all members seem to have with [`Flaw::IgnoredTimeline`].
 pub(super) const ANY_TIMELINE: Option<TimelineId> = Some(TimelineId::new(1));
+
+/// The id of the learner that always seems to wait with [`Flaw::NoReadyLearner`].
+const PHANTOM: MemberId = MemberId::new(1);
 
 /// A rule that is taken out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +44,14 @@ pub enum Flaw {
     NoWitnesses,
     /// A former self is removed although too few voters remain.
     NoQuorumCheck,
+    /// The coordinator decides without a read barrier.
+    NoBarrier,
+    /// A successor is added and promoted before its former self is removed.
+    AddedFirst,
+    /// A newcomer is added as a voter.
+    AddedAsVoter,
+    /// A dead voter is removed although no learner is ready to take its place.
+    NoReadyLearner,
     /// A learner is promoted after the stabilization time, whether it keeps up or not.
     AlwaysCaughtUp,
     /// A learner without progress stays.
@@ -101,6 +112,11 @@ pub(super) fn distort_round(flaw: Flaw, own: &Profile, view: &mut View<'_>, roun
     match flaw {
         Flaw::KeptTimers => (view.term, view.leader) = (0, Some(own.id)),
         Flaw::IgnoredResponses => view.connected = &[],
+        Flaw::NoReadyLearner => {
+            let mut phantom = Profile { id: PHANTOM, ..own.clone() };
+            running(&mut phantom).into_iter().for_each(|it| it.is_caught_up = true);
+            round.replies.push((PHANTOM, Reply::Profile(phantom)));
+        }
         _ => {}
     }
     for (id, reply) in &mut round.replies {
@@ -110,6 +126,11 @@ pub(super) fn distort_round(flaw: Flaw, own: &Profile, view: &mut View<'_>, roun
                 *reply = Reply::Profile(Profile { id: *id, ..own.clone() })
             }
             (Flaw::IgnoredSizes, Reply::Profile(profile)) => profile.size = own.size,
+            (Flaw::AddedFirst, Reply::Profile(profile))
+                if view.cluster.member(*id).is_some_and(|member| member.is_learner) =>
+            {
+                profile.size = size(own.size.get() + 2);
+            }
             (Flaw::NoWitnesses, Reply::Profile(profile)) => {
                 running(profile).into_iter().for_each(|it| it.hears.clear())
             }
@@ -119,6 +140,18 @@ pub(super) fn distort_round(flaw: Flaw, own: &Profile, view: &mut View<'_>, roun
             _ => {}
         }
     }
+}
+
+/// Returns the members that a pilot sees when it decides, if the flaw changes them.
+pub(super) fn distort_members(flaw: Flaw, view: &View<'_>) -> Option<Cluster> {
+    // The phantom would be promoted if the cluster had a place for it.
+    let is_full = view.cluster.voters().count() >= view.settings.size.get();
+    (flaw == Flaw::NoReadyLearner && is_full).then(|| {
+        let (name, peer_urls, client_urls) = Default::default();
+        let mut cluster = view.cluster.clone();
+        cluster.apply(&Change::Add(Member { id: PHANTOM, peer_urls, is_learner: true, name, client_urls }));
+        cluster
+    })
 }
 
 /// Changes the inputs of an admission.
@@ -131,6 +164,11 @@ pub(super) fn distort_join(
 ) {
     match flaw {
         Flaw::IgnoredSizes => request.size = view.settings.size,
+        // The successor seems to be a further member of a larger cluster. Later its former self is a surplus voter.
+        Flaw::AddedFirst => {
+            request.name.push_str("-new");
+            request.size = size(request.size.get() + 2);
+        }
         Flaw::NoCallback => *callback = Reply::Profile(Newcomer::new(request.id).profile(view.settings)),
         Flaw::IgnoredResponses | Flaw::NoQuorumCheck => {
             let others = view.cluster.members().filter(|member| member.name != request.name);

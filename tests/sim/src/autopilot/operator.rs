@@ -9,7 +9,7 @@ use etcd_membership::{Change, Cluster, ClusterId, Member, MemberId, TimelineId};
 use super::checks::{Violation, require};
 use super::flaw::Flaw;
 use super::log::{Log, encode};
-use super::site::{Disk, Process, Site, size};
+use super::site::{Disk, Process, Site, size, url_of};
 use super::world::{Outcome, SITES, World};
 
 /// The time in which a cluster must heal, in ticks. It includes the removal of a stuck learner.
@@ -151,11 +151,18 @@ impl World {
         Err(Violation::Expected("a transfer of leadership"))
     }
 
+    /// Adds a voter at `site`, as `etcdctl member add` does. It is not started.
+    pub(super) fn add_by_hand(&mut self, site: usize) -> Result<MemberId, Violation> {
+        let (id, peer_urls) = (MemberId::new(self.env.rng.next()), vec![url_of(site)]);
+        let (name, client_urls) = Default::default();
+        self.env.homes.insert(id, site);
+        self.propose(&Change::Add(Member { id, peer_urls, is_learner: false, name, client_urls }))?;
+        Ok(id)
+    }
+
     /// Removes a member, as `etcdctl member remove` does.
     pub(super) fn remove_by_hand(&mut self, id: MemberId) -> Outcome {
-        let change = encode(self.env.tag(), &Change::Remove(id));
-        let is_proposed = self.leader_core().is_some_and(|core| core.propose_conf_change(&change).is_ok());
-        require(is_proposed, Violation::Expected("a leader"))
+        self.propose(&Change::Remove(id))
     }
 
     pub(super) fn id_at(&self, site: usize) -> Option<MemberId> {
@@ -191,6 +198,18 @@ impl World {
         let before = self.env.report.decisions;
         self.run(ticks)?;
         require(self.env.report.decisions == before, Violation::Expected(expectation))
+    }
+
+    /// Stops a site, demands that the others still commit writes, and starts it again.
+    pub(super) fn expect_writes_without(&mut self, site: usize, expectation: &'static str) -> Outcome {
+        let applied = |world: &Self| world.current_logs().map(|log| log.machine.position.index).max();
+        self.stop(site);
+        // Its last acknowledgements may still be on their way.
+        self.run(20)?;
+        let before = applied(self);
+        require(self.run_until(300, |world| applied(world) > before)?, Violation::Expected(expectation))?;
+        self.start(site);
+        Ok(())
     }
 
     /// Waits until a site is in this state, and names a reason to wait and an advice that contains `advice`.
@@ -240,6 +259,12 @@ impl World {
             has_all && !member.is_learner && !member.client_urls.is_empty()
         };
         lead.machine.cluster.members().len() == voters && lead.machine.cluster.members().all(is_well)
+    }
+
+    fn propose(&mut self, change: &Change) -> Outcome {
+        let change = encode(self.env.tag(), change);
+        let is_proposed = self.leader_core().is_some_and(|core| core.propose_conf_change(&change).is_ok());
+        require(is_proposed, Violation::Expected("a leader"))
     }
 
     fn leader_core(&mut self) -> Option<&mut Core> {

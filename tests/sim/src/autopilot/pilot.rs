@@ -1,7 +1,7 @@
 //! The driver of a running member's autopilot: its rounds, and one change at a time.
 
 use etcd_autopilot::{Admission, Decision, JoinRequest, Pilot, Reply, Round, View};
-use etcd_membership::MemberId;
+use etcd_membership::{Member, MemberId};
 
 use super::checks::Event;
 use super::flaw::{self, Flaw};
@@ -120,8 +120,8 @@ impl PilotDriver {
         self.decider.observe(&seen, round);
         self.next_round = env.now + ticks(host.settings.timings.pause()) + env.rng.below(4);
         if self.job.is_none() && self.decide(host, log, raft, env).is_some() {
-            self.job =
-                Some(Job { join: None, awaits: Some(read(raft, env)), deadline: env.now + JOB_TIMEOUT });
+            let awaits = Some(read_before_change(raft, env));
+            self.job = Some(Job { join: None, awaits, deadline: env.now + JOB_TIMEOUT });
         }
     }
 
@@ -138,7 +138,7 @@ impl PilotDriver {
             && let Some(probe) = join.probe.take_if(|probe| probe.is_over(env.now))
         {
             join.callback = probe.into_replies().next()?;
-            job.awaits = Some(read(raft, env));
+            job.awaits = Some(read_before_change(raft, env));
         }
         if !job.awaits.is_some_and(|tag| raft.completed.contains(&tag)) {
             return (env.now < job.deadline).then_some(job);
@@ -158,7 +158,8 @@ impl PilotDriver {
         if env.flaw == Some(Flaw::KeptTimers) && raft.core.is_leader() {
             view.term = 0;
         }
-        self.decider.decide(&view)
+        let members = env.flaw.and_then(|flaw| flaw::distort_members(flaw, &view));
+        self.decider.decide(&View { cluster: members.as_ref().unwrap_or(view.cluster), ..view })
     }
 
     /// Returns the next change for a join request, or sends the response.
@@ -169,6 +170,9 @@ impl PilotDriver {
             flaw::distort_join(flaw, &view, &mut connected, &mut request, &mut callback);
         }
         match self.decider.admit(&View { connected: &connected, ..view }, &request, &callback) {
+            Admission::Propose(Decision::Admit(member)) if env.flaw == Some(Flaw::AddedAsVoter) => {
+                Some(Decision::Admit(Member { is_learner: false, ..member }))
+            }
             Admission::Propose(decision) => Some(decision),
             Admission::Respond(response) => {
                 env.send(host.index, join.from, Packet::Joined(join.tag, Ok(response)));
@@ -188,6 +192,15 @@ fn begin_round(host: &Host, log: &Log, raft: &mut Raft, env: &mut Env) -> OpenRo
         barrier: is_learner.then(|| read(raft, env)),
         passed_barrier: false,
     }
+}
+
+/// Begins the read barrier of a job, and returns its tag.
+fn read_before_change(raft: &mut Raft, env: &mut Env) -> u64 {
+    let tag = read(raft, env);
+    if env.flaw == Some(Flaw::NoBarrier) {
+        raft.completed.push(tag);
+    }
+    tag
 }
 
 /// Begins a read barrier, and returns its tag.

@@ -26,6 +26,8 @@ pub enum Schedule {
     Replacement,
     /// Two of five members are wiped.
     TwoOfFive,
+    /// A member is replaced at another address. A follower stops in the moment of the promotion.
+    NewAddress,
     /// A second process has the name of a running member, which the leader cannot always reach.
     Twins,
     /// A twin appears while its original is needed for the quorum, and only a leader of Go's etcd can reach it.
@@ -34,6 +36,10 @@ pub enum Schedule {
     SlowLearner,
     /// A spare with another name takes the place of a dead voter.
     Spare,
+    /// A voter is down for longer than `--remove-dead-after`, and no spare is ready. It returns when another one stops.
+    LongOutage,
+    /// The coordinator under a leader of Go's etcd gets no entries, while the operator gives the free place to a new voter.
+    StaleCoordinator,
     /// The size goes from 3 to 5, 3 and 5, one member after another. Removed members keep their disks.
     Resize,
     /// Two of five members stop while only some have the smaller size.
@@ -48,7 +54,7 @@ pub enum Schedule {
 
 impl Schedule {
     /// All schedules.
-    pub const ALL: [Self; 17] = [
+    pub const ALL: [Self; 20] = [
         Self::WipedFounder,
         Self::TwoWiped,
         Self::AllWiped,
@@ -57,10 +63,13 @@ impl Schedule {
         Self::Forced,
         Self::Replacement,
         Self::TwoOfFive,
+        Self::NewAddress,
         Self::Twins,
         Self::HiddenOriginal,
         Self::SlowLearner,
         Self::Spare,
+        Self::LongOutage,
+        Self::StaleCoordinator,
         Self::Resize,
         Self::MixedSizes,
         Self::NewLeader,
@@ -78,10 +87,13 @@ impl Schedule {
             Self::Forced => founding::forced(world),
             Self::Replacement => replacing::replacement(world),
             Self::TwoOfFive => replacing::two_of_five(world),
+            Self::NewAddress => replacing::new_address(world),
             Self::Twins => replacing::twins(world),
             Self::HiddenOriginal => replacing::hidden_original(world),
             Self::SlowLearner => replacing::slow_learner(world),
             Self::Spare => replacing::spare(world),
+            Self::LongOutage => replacing::long_outage(world),
+            Self::StaleCoordinator => replacing::stale_coordinator(world),
             Self::Resize => resizing::resize(world),
             Self::MixedSizes => resizing::mixed_sizes(world),
             Self::NewLeader => resizing::new_leader(world),

@@ -55,6 +55,21 @@ fn disturb_steps(world: &mut World, voters: usize, victims: &[usize]) -> Outcome
     world.heal(voters)
 }
 
+pub(super) fn new_address(world: &mut World) -> Outcome {
+    world.found(3)?;
+    let original = world.any(0..3);
+    world.stop(original);
+    start_twin(world, original);
+    let votes = |world: &World| {
+        let successor = world.id_at(EXTRA).and_then(|id| world.cluster()?.member(id));
+        successor.is_some_and(|member| !member.is_learner)
+    };
+    require(world.run_until(300, votes)?, Violation::Expected("the successor gets its vote"))?;
+    // The fault comes at once, so even the fastest removal after the promotion would be too late.
+    world.expect_writes_without(follower(world), "a promotion restores the tolerance of a fault")?;
+    world.heal(3)
+}
+
 pub(super) fn twins(world: &mut World) -> Outcome {
     world.found(3)?;
     let order = world.shuffled(0..3);
@@ -104,6 +119,7 @@ pub(super) fn slow_learner(world: &mut World) -> Outcome {
     world.sites[3].host.is_starved = true;
     world.run(40)?;
     let slow = world.id_at(3).ok_or(Violation::Expected("the slow member is admitted"))?;
+    world.expect_writes_without(follower(world), "a slow newcomer does not count for the quorum")?;
     world.start(4);
     let is_dropped =
         world.run_until(900, |world| world.cluster().is_some_and(|cluster| cluster.is_removed(slow)))?;
@@ -135,6 +151,53 @@ pub(super) fn spare(world: &mut World) -> Outcome {
     world.expect_advice(dead, State::Retired, "stop this member")
 }
 
+pub(super) fn long_outage(world: &mut World) -> Outcome {
+    world.found(3)?;
+    for site in &mut world.sites {
+        site.host.settings.timings.remove_dead_after = Some(Duration::from_secs(5));
+    }
+    let absent = world.any(0..3);
+    world.stop(absent);
+    let has_spare = world.env.rng.chance(500);
+    if has_spare {
+        world.sites[EXTRA].host.is_starved = true;
+        world.start(EXTRA);
+    }
+    world.run(150)?;
+    let next = follower(world);
+    world.start(absent);
+    world.expect_writes_without(next, "a voter without a ready successor still counts")?;
+    world.stop(absent);
+    world.sites[EXTRA].host.is_starved = false;
+    if !has_spare {
+        world.start(EXTRA);
+    }
+    world.heal(3)
+}
+
+pub(super) fn stale_coordinator(world: &mut World) -> Outcome {
+    install_with_go_leader(world, 5)?;
+    let victim = world.any(1..5);
+    let others = (1..5).filter(|site| *site != victim);
+    let coordinator = others.min_by_key(|site| world.id_at(*site)).expect("three sites");
+    world.wipe(victim);
+    let knows_learner = |world: &World| {
+        let member = world.sites[coordinator].member();
+        member.is_some_and(|(_, log)| log.machine.cluster.members().any(|member| member.is_learner))
+    };
+    require(world.run_until(300, knows_learner)?, Violation::Expected("the successor is admitted"))?;
+    // The coordinator still follows the leader, but does not learn that the free place is taken.
+    world.sites[coordinator].host.is_starved = true;
+    let added = world.add_by_hand(EXTRA)?;
+    world.run(80)?;
+    world.sites[coordinator].host.is_starved = false;
+    world.run(40)?;
+    let voters = world.cluster().map(|cluster| cluster.voters().count());
+    require(voters == Some(5), Violation::Expected("a full cluster gets no further voter"))?;
+    world.remove_by_hand(added)?;
+    world.heal(5)
+}
+
 pub(super) fn go_leader(world: &mut World) -> Outcome {
     install_with_go_leader(world, 3)?;
     for site in world.shuffled(1..3) {
@@ -162,6 +225,12 @@ fn install_with_go_leader(world: &mut World, voters: usize) -> Outcome {
     world.heal(voters)?;
     world.run(10)?;
     world.elect(0)
+}
+
+/// Returns one of the first three sites that runs a member, and does not lead.
+fn follower(world: &World) -> usize {
+    let follows = |site: &usize| world.sites[*site].member().is_some() && world.leader() != Some(*site);
+    (0..3).find(follows).expect("two members run")
 }
 
 fn start_twin(world: &mut World, original: usize) {
