@@ -51,8 +51,8 @@ mod gateway;
 pub mod fuzz;
 mod router;
 
-pub use error::Error;
 pub use crate::http::{WaitingApi, WaitingMember};
+pub use error::Error;
 pub use options::Options;
 pub use replica::{
     Access, AccountChange, AuthService, Caller, CancelCheck, CommonName, Credentials, Deferred, Delay,
