@@ -197,10 +197,11 @@ proptest! {
         filter.feed(&connection(&[]), &mut Vec::new());
         for steps in std::iter::once(&first).chain(&blocks) {
             let sent = frame(HEADERS, END_HEADERS, &encode(&mut client, steps));
+            // The block must fit into one frame, also after it was rewritten.
+            prop_assume!(sent.len() < 16_000);
             let mut received = Vec::new();
             sent.chunks(chunk).for_each(|chunk| pass(&mut filter, chunk, &mut received));
             let decoder = Decoder { table: &mut server, block: &received[9..] };
-            prop_assume!(sent.len() < 16_000);
             prop_assert_eq!(decoder.fields(), expected(steps));
         }
     }
