@@ -8,10 +8,11 @@ use raft::ProgressState;
 
 use super::Core;
 
-/// Maximum time to install a snapshot, in election timeouts. After that, a follower counts as lost.
-const MAX_TIMEOUTS: usize = 60;
+/// Maximum time to install a snapshot and to catch up, in election timeouts. After that, a follower counts as lost. Loading the
+/// index of 10 million keys took 80 s on a busy machine.
+const MAX_TIMEOUTS: usize = 600;
 
-/// A snapshot that was delivered, and that the follower has not acknowledged yet.
+/// A snapshot that was delivered, and whose follower has not caught up yet.
 #[derive(Debug)]
 pub(super) struct Delivered {
     to: u64,
@@ -27,7 +28,9 @@ impl Core {
         let followers = self.raw.raft.prs().iter().map(|(_, follower)| follower);
         let sending = followers.filter(|follower| follower.state == ProgressState::Snapshot);
         let sending = sending.map(|follower| follower.pending_snapshot);
-        let kept = sending.chain(self.delivered.iter().map(|snapshot| snapshot.index)).min();
+        let matched = |id| self.raw.raft.prs().get(id).map_or(0, |follower| follower.matched);
+        let catching_up = self.delivered.iter().map(|snapshot| snapshot.index.max(matched(snapshot.to)));
+        let kept = sending.chain(catching_up).min();
         self.raw.mut_store().compact(kept.map_or(index, |kept| index.min(kept)));
     }
 
@@ -45,12 +48,12 @@ impl Core {
         self.raw.report_snapshot(id, status);
     }
 
-    /// Forgets delivered snapshots that are installed, or that took too long.
+    /// Forgets delivered snapshots whose followers have caught up, or took too long.
     pub(super) fn tick_delivered(&mut self) {
-        let followers = self.raw.raft.prs();
+        let (followers, committed) = (self.raw.raft.prs(), self.raw.raft.raft_log.committed);
         self.delivered.retain_mut(|snapshot| {
             snapshot.ticks -= 1;
-            let is_waiting = |matched: u64| matched < snapshot.index;
+            let is_waiting = |matched: u64| matched < committed;
             snapshot.ticks > 0
                 && followers.get(snapshot.to).is_some_and(|follower| is_waiting(follower.matched))
         });

@@ -142,7 +142,7 @@ fn the_log_in_memory_is_limited_unless_a_follower_needs_it() {
 }
 
 #[test]
-fn entries_after_a_snapshot_are_kept_until_it_is_installed() {
+fn entries_after_a_snapshot_are_kept_until_the_follower_has_them() {
     let mut net = Net::new(3);
     net.elect(1);
     net.cut.insert(3);
@@ -162,7 +162,17 @@ fn entries_after_a_snapshot_are_kept_until_it_is_installed() {
     net.core(1).report_snapshot(3, true);
     net.core(1).compact(sent + 10);
     assert_eq!(net.core(1).status().first_index, sent + 1);
-    net.tick(600);
+    net.tick(1000);
+    net.core(1).compact(sent + 10);
+    assert_eq!(net.core(1).status().first_index, sent + 1, "a large index takes minutes to load");
+    // It has installed the snapshot, but still lacks most of the entries that were written meanwhile.
+    let mut response = message(MessageType::MsgAppResp, 3, 1, net.core(1).status().leadership.term);
+    response.index = sent + 2;
+    net.core(1).step(response).unwrap();
+    net.tick(1);
+    net.core(1).compact(sent + 10);
+    assert_eq!(net.core(1).status().first_index, sent + 3);
+    net.tick(5000);
     net.core(1).compact(sent + 10);
     assert_eq!(net.core(1).status().first_index, sent + 11, "the follower is lost");
 }
