@@ -20,6 +20,10 @@ fn an_interrupted_upgrade_is_repeated_and_leaves_no_files() {
         assert_eq!(server.wait().code, Some(2));
     }
     check(&member, &version);
-    let count = |directory| std::fs::read_dir(member.spec.data_dir.join(directory)).unwrap().count();
+    // The member writes its timeline at some moment after its start.
+    let count = |directory| {
+        let names = std::fs::read_dir(member.spec.data_dir.join(directory)).unwrap();
+        names.filter(|entry| entry.as_ref().unwrap().path().file_stem().unwrap() != "timeline").count()
+    };
     assert_eq!((count("member/snap"), count("member/snap/values")), (2, 1));
 }
