@@ -5,11 +5,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use etcd_apply::records::{self, CLUSTER_VERSION_KEY, Record};
+use etcd_files::{At as _, sync_directory};
 use etcd_membership::{ClusterVersion, Timeline};
 use etcd_snapshot::{Content, Rows as _};
 use etcd_storage::{Bucket, Compression};
 
-use crate::files::{self, At as _, sync_directory};
 use crate::kept::Kept;
 use crate::state::{Log, State};
 use crate::{
@@ -173,7 +173,7 @@ impl Conversion {
         if applied < log.mark.index {
             // Go's etcd stopped while it was installing a snapshot.
             let received = location.snap.join(format!("{:016x}.snap.db", log.mark.index));
-            if database.kind() != Kind::Go || !files::exists(&received)? {
+            if database.kind() != Kind::Go || !etcd_files::exists(&received)? {
                 return Err(ConvertError::Gap { applied });
             }
             database = open(&received)?;
@@ -286,15 +286,14 @@ impl Prepared {
     pub(crate) fn replace_database(&self) -> Result<(), ConvertError> {
         let location = &self.location;
         // Go's etcd can begin another history without updating the timeline.
-        etcd_snapshot::write_timeline(&location.snap, Timeline::default())
-            .at("remove the timeline in", &location.snap)?;
+        etcd_snapshot::write_timeline(&location.snap, Timeline::default())?;
         fs::rename(location.new_database(), &location.database).at("replace", &location.database)?;
         Ok(sync_directory(&location.snap)?)
     }
 
     /// Removes files that this server does not need, and that would be outdated for Go's etcd.
     fn remove_snapshots(&self) -> Result<(), ConvertError> {
-        Ok(self.location.snapshots()?.iter().try_for_each(|path| files::remove(path))?)
+        Ok(self.location.snapshots()?.iter().try_for_each(|path| etcd_files::remove(path))?)
     }
 }
 

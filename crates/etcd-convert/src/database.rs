@@ -6,10 +6,10 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
+use etcd_files::{At as _, FileError};
 use etcd_snapshot::{BoltFile, CONSISTENT_INDEX, Content, CopyError, Rows, Visit};
 use etcd_storage::{Bucket, Compression, OpenError, Snapshot};
 
-use crate::files::{self, At as _, FileError};
 use crate::{ConvertError, LockTimeout, lock};
 
 /// The first bytes of a redb file.
@@ -67,12 +67,12 @@ impl Kind {
         compression: Compression,
         path: &Path,
     ) -> Result<(), ConvertError> {
-        files::remove(path)?;
+        etcd_files::remove(path)?;
         match self {
             Self::Rust => _ = content.write_database(path, applied, compression)?,
             Self::Go => {
                 let planned = BoltFile::plan(content)?;
-                let mut file = files::create(path)?;
+                let mut file = etcd_files::create(path)?;
                 planned.write_to(&mut file)?;
                 file.sync_all().at("sync", path)?;
             }

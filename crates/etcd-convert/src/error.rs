@@ -2,10 +2,11 @@
 
 use std::path::PathBuf;
 
+use etcd_files::FileError;
 use etcd_membership::ClusterVersion;
 use etcd_snapshot::CopyError;
 
-use crate::{FIRST, FileError, LAST};
+use crate::{FIRST, LAST};
 
 /// A member cannot be opened or converted.
 #[derive(Debug, thiserror::Error)]

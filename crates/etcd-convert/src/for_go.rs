@@ -3,12 +3,12 @@
 use std::io::Write as _;
 use std::sync::Arc;
 
+use etcd_files::{At as _, FileError};
 use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb::{self, HardState, SnapshotMetadata};
 use etcd_proto::{snappb, walpb};
 use etcd_wal::{FsDisk, Options, Wal};
 
-use crate::files::{self, At as _, FileError};
 use crate::state::State;
 use crate::{ConvertError, Location, Owner};
 
@@ -28,7 +28,7 @@ pub(crate) fn mark_log(location: &Location, state: &State) -> Result<(), Convert
     drop(wal);
     // The log may have begun a segment, or repaired one.
     let owner = Owner::of(&location.wal)?;
-    for path in files::list(&location.wal, &[".wal", ".broken"])? {
+    for path in etcd_files::list(&location.wal, &[".wal", ".broken"])? {
         owner.apply_to_file(&path)?;
     }
     Ok(())
@@ -42,8 +42,8 @@ pub(crate) fn write_snap(location: &Location, state: &State) -> Result<(), FileE
     let data = raftpb::Snapshot { data, metadata }.encode_to_vec();
     let snapshot = snappb::Snapshot { crc: crc32c::crc32c(&data), data: data.into() };
     let path = location.snap_file(term, index);
-    let mut file = files::create(&path)?;
+    let mut file = etcd_files::create(&path)?;
     file.write_all(&snapshot.encode_to_vec()).and_then(|()| file.sync_all()).at("write", &path)?;
     Owner::of(&location.snap)?.apply_to_file(&path)?;
-    files::sync_directory(&location.snap)
+    etcd_files::sync_directory(&location.snap)
 }

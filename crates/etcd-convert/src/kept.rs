@@ -6,10 +6,10 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
+use etcd_files::{At as _, FileError, sync_directory};
 use time::OffsetDateTime;
 use time::macros::format_description;
 
-use crate::files::{self, At as _, FileError, sync_directory};
 use crate::{Kind, Location, Owner};
 
 /// The name of a directory in the log of a kept original. No server starts with such a log: the member would forget
@@ -71,7 +71,7 @@ impl Kept<'_> {
     }
 
     pub(crate) fn exists(&self) -> Result<bool, FileError> {
-        files::exists(&self.path())
+        etcd_files::exists(&self.path())
     }
 
     /// Creates and syncs the directory, under its temporary name.
@@ -84,7 +84,7 @@ impl Kept<'_> {
             DirBuilder::new().mode(0o700).create(directory).at("create", directory)?;
         }
         let readme = seal.join("README");
-        let mut file = files::create(&readme)?;
+        let mut file = etcd_files::create(&readme)?;
         file.write_all(README.as_bytes()).and_then(|()| file.sync_all()).at("write", &readme)?;
         // Before the files: they keep their own owners.
         Owner::of(&self.location.snap)?.apply_to_directory(&path)?;
@@ -112,7 +112,7 @@ impl Kept<'_> {
 
     /// Removes the files of a conversion that has not replaced the database.
     pub(crate) fn discard(&self) -> Result<(), FileError> {
-        files::remove(&self.location.new_database())?;
+        etcd_files::remove(&self.location.new_database())?;
         if self.kind == Kind::Go {
             self.location.remove_values()?;
         }
@@ -129,7 +129,7 @@ impl Part {
         if !self.changes && !source.is_symlink() && fs::hard_link(source, &target).is_ok() {
             return original.sync_all().at("sync", source);
         }
-        let mut copy = files::create(&target)?;
+        let mut copy = etcd_files::create(&target)?;
         let copied = io::copy(&mut original, &mut copy);
         copied.and_then(|_| Owner::copy(&original, &copy)).and_then(|()| copy.sync_all()).at("write", &target)
     }

@@ -20,7 +20,6 @@
 mod conversion;
 mod database;
 mod error;
-mod files;
 mod for_go;
 mod kept;
 mod location;
@@ -35,7 +34,6 @@ use etcd_membership::ClusterVersion;
 pub use conversion::{Conversion, Findings, Prepared};
 pub use database::{Database, Kind, Reporter};
 pub use error::ConvertError;
-pub use files::{FileError, sync_directory};
 pub use kept::{SEAL, is_kept};
 pub use location::Location;
 pub use lock::{DirectoryLock, LockTimeout};

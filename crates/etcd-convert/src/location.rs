@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use etcd_files::{At as _, FileError};
 use etcd_storage::{SEGMENT_SUFFIX, values_directory};
 
-use crate::files::{self, At as _, FileError};
 use crate::{ConvertError, Kind, SEAL};
 
 /// The paths of a member. They are the same for both servers.
@@ -56,11 +56,11 @@ impl Location {
         // An original can be named as the WAL directory, renamed to `member`, or named as the data directory.
         for wal in [&self.wal, &self.member.join("wal"), &self.root.join("wal")] {
             let seal = wal.join(SEAL);
-            if files::exists(&seal)? {
+            if etcd_files::exists(&seal)? {
                 return Err(ConvertError::Outdated { seal });
             }
         }
-        Ok(if files::exists(&self.database)? { Kind::of(&self.database)? } else { None })
+        Ok(if etcd_files::exists(&self.database)? { Kind::of(&self.database)? } else { None })
     }
 
     /// Returns the path of the new database while it is written.
@@ -70,19 +70,19 @@ impl Location {
 
     /// Returns the segments of the log, oldest first.
     pub(crate) fn segments(&self) -> Result<Vec<PathBuf>, FileError> {
-        files::list(&self.wal, &[".wal"])
+        etcd_files::list(&self.wal, &[".wal"])
     }
 
     /// Returns the files with the large values of this server's databases.
     pub(crate) fn value_segments(&self) -> Result<Vec<PathBuf>, FileError> {
-        files::list(&values_directory(&self.database), &[SEGMENT_SUFFIX])
+        etcd_files::list(&values_directory(&self.database), &[SEGMENT_SUFFIX])
     }
 
     /// Removes these files and their directory. The database must be one of Go's etcd.
     pub(crate) fn remove_values(&self) -> Result<(), FileError> {
         let directory = values_directory(&self.database);
-        self.value_segments()?.iter().try_for_each(|path| files::remove(path))?;
-        if directory.is_symlink() || !files::exists(&directory)? {
+        self.value_segments()?.iter().try_for_each(|path| etcd_files::remove(path))?;
+        if directory.is_symlink() || !etcd_files::exists(&directory)? {
             return Ok(());
         }
         std::fs::remove_dir(&directory).at("remove", &directory)
@@ -90,7 +90,7 @@ impl Location {
 
     /// Returns the snapshots of Go's etcd, and received databases that are not in use.
     pub(crate) fn snapshots(&self) -> Result<Vec<PathBuf>, FileError> {
-        files::list(&self.snap, &[".snap", ".snap.db"])
+        etcd_files::list(&self.snap, &[".snap", ".snap.db"])
     }
 
     /// Returns the path of a `.snap` file of Go's etcd.

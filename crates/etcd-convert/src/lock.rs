@@ -5,10 +5,10 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use etcd_files::{At as _, FileError};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use rustix::io::Errno;
 
-use crate::files::{At as _, FileError};
 use crate::{ConvertError, Location};
 
 /// The interval between two attempts to lock a file.

@@ -9,10 +9,9 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown};
 use std::path::Path;
 
+use etcd_files::{At as _, FileError};
 use rustix::fs::{AtFlags, Dir, FileType, Gid, Mode, OFlags, Uid, chownat, openat, statat};
 use rustix::process::geteuid;
-
-use crate::files::{At as _, FileError};
 
 /// The bits of a mode that let the group read and write.
 const GROUP_ACCESS: u32 = 0o060;

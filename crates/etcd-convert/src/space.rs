@@ -3,11 +3,11 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
+use etcd_files::{At as _, FileError};
 use etcd_snapshot::Rows as _;
 use etcd_storage::Bucket;
 use rustix::fs::{AtFlags, CWD, StatxFlags, statvfs, statx};
 
-use crate::files::{At as _, FileError};
 use crate::{ConvertError, Database, Location, kept};
 
 /// The bytes that a page needs for a row, besides its key and value.

@@ -131,7 +131,7 @@ impl Stopped {
 
     /// Returns the entries of the data directory, without the times in their names.
     fn names(&self) -> Vec<String> {
-        let paths = files::list(&self.location.root, &[""]).unwrap();
+        let paths = etcd_files::list(&self.location.root, &[""]).unwrap();
         let name = |path: &PathBuf| path.file_name().unwrap().to_str().unwrap().to_owned();
         paths.iter().map(|path| name(path).split('-').next().unwrap().to_owned()).collect()
     }
@@ -140,7 +140,7 @@ impl Stopped {
 /// Returns the content of all files below a directory, by their relative paths.
 fn tree(root: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
-    for path in files::list(root, &[""]).unwrap() {
+    for path in etcd_files::list(root, &[""]).unwrap() {
         let name = PathBuf::from(path.file_name().unwrap());
         if path.is_dir() {
             found.extend(tree(&path).into_iter().map(|(below, bytes)| (name.join(below), bytes)));
@@ -196,7 +196,7 @@ fn a_conversion_can_end_after_each_step() {
             assert_eq!(again.is_none(), is_replaced);
             stopped.check(to);
             assert_eq!(stopped.names(), ["member".to_owned(), format!("member.{from}")], "{steps} steps");
-            let files = files::list(&stopped.location.snap, &[""]).unwrap();
+            let files = etcd_files::list(&stopped.location.snap, &[""]).unwrap();
             assert_eq!(files.len(), if to == Kind::Go { 2 } else { 1 }, "{files:?}");
         }
     }

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::io;
 
 use etcd_apply::{Envelope, Request};
+use etcd_files::{At as _, FileError};
 use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb::{self, EntryType};
 use etcd_proto::{etcdserverpb, snappb};
 use serde_json::Value;
 
 use crate::Location;
-use crate::files::{self, At as _, FileError};
 use crate::state::State;
 
 /// The paths of the clients' keys and directories without the first `/`, and whether each can be a directory.
@@ -43,7 +43,7 @@ pub(crate) fn unapplied(state: &State) -> Option<String> {
 
 fn in_snapshot(location: &Location, state: &State) -> Result<Names, FileError> {
     let newest = location.snap_file(state.log.mark.term, state.log.mark.index);
-    let found = files::list(&location.snap, &[".snap"])?.into_iter().rfind(|path| *path <= newest);
+    let found = etcd_files::list(&location.snap, &[".snap"])?.into_iter().rfind(|path| *path <= newest);
     let Some(path) = found else { return Ok(Names::new()) };
     let read = || -> io::Result<Value> {
         let file = snappb::Snapshot::decode(std::fs::read(&path)?.as_slice())?;

@@ -2,8 +2,7 @@
 
 use etcd_convert::ConvertError;
 use etcd_discovery::DiscoveryError;
-
-use crate::FileError;
+use etcd_files::FileError;
 
 /// The search for a cluster cannot go on. Waiting would not help.
 #[derive(Debug, thiserror::Error)]

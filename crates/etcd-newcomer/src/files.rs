@@ -11,13 +11,14 @@
 #[cfg(test)]
 mod tests;
 
-use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::fs::{self, DirBuilder};
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use etcd_autopilot::draw_id;
 use etcd_convert::Location;
+use etcd_files::{At as _, FileError, exists, remove_tree, sync_parent};
 use etcd_membership::{MemberId, TimelineId};
 use tracing::{info, warn};
 
@@ -28,15 +29,6 @@ const SUFFIXES: [&str; 2] = ["removed", "removed-again"];
 #[derive(Debug, Clone)]
 pub struct Files(pub Location);
 
-/// A file or directory cannot be used.
-#[derive(Debug, thiserror::Error)]
-#[error("cannot {action} {path}")]
-pub struct FileError {
-    action: &'static str,
-    path: PathBuf,
-    source: io::Error,
-}
-
 impl Files {
     /// Deletes the stored id, if there is one. Call it after the log exists, and before Raft starts. Otherwise a member
     /// that loses its log would use the id again, without knowing its votes.
@@ -44,11 +36,7 @@ impl Files {
     /// # Errors
     /// If the file cannot be deleted. Raft must not start then.
     pub fn use_up_id(&self) -> Result<(), FileError> {
-        let path = self.id_path();
-        match fs::remove_file(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            removed => removed.and_then(|()| sync_parent(&path)).map_err(failed("delete", &path)),
-        }
+        etcd_files::remove_durably(&self.id_path())
     }
 
     /// Returns whether a directory in the data directory has the files of a former member.
@@ -78,7 +66,7 @@ impl Files {
                 warn!(path = %member.display(), "autopilot keeps the files of a former member: they have another timeline");
                 continue;
             }
-            self.directories().try_for_each(|directory| delete(&aside(directory, suffix)))?;
+            self.directories().try_for_each(|directory| remove_tree(&aside(directory, suffix)))?;
             info!(path = %member.display(), "autopilot has deleted the files of the former member");
         }
         Ok(true)
@@ -87,27 +75,17 @@ impl Files {
     /// Returns the stored id. A database beside it is empty, because Raft has never run.
     pub(crate) fn stored_id(&self) -> Result<Option<MemberId>, FileError> {
         let path = self.id_path();
-        let id = match fs::read_to_string(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            text => text.and_then(|text| text.trim_end().parse().map_err(io::Error::other)),
-        };
-        id.map(Some).map_err(failed("read", &path))
+        let text = etcd_files::read_text(&path)?;
+        text.map(|text| text.trim_end().parse().map_err(io::Error::other).at("read", &path)).transpose()
     }
 
     /// Draws an id, and replaces the stored one with it atomically.
     pub(crate) fn store_new_id(&self) -> Result<MemberId, FileError> {
-        let (id, path) = (draw_id(rand::random()), self.id_path());
-        let write = || {
-            DirBuilder::new().recursive(true).mode(0o700).create(&self.0.snap)?;
-            let unfinished = path.with_extension("unfinished");
-            let mut file =
-                OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished)?;
-            file.write_all(format!("{id}\n").as_bytes())?;
-            file.sync_all()?;
-            fs::rename(&unfinished, &path)?;
-            [&path, &self.0.member].into_iter().try_for_each(|path| sync_parent(path))
-        };
-        write().map(|()| id).map_err(failed("write", &path))
+        let id = draw_id(rand::random());
+        DirBuilder::new().recursive(true).mode(0o700).create(&self.0.snap).at("create", &self.0.snap)?;
+        etcd_files::replace(&self.id_path(), format!("{id}\n").as_bytes())?;
+        sync_parent(&self.0.member)?;
+        Ok(id)
     }
 
     pub(crate) fn has_database(&self) -> Result<bool, FileError> {
@@ -125,9 +103,9 @@ impl Files {
         for directory in self.directories() {
             if exists(directory)? {
                 let target = aside(directory, suffix);
-                delete(&target)?;
-                let renamed = fs::rename(directory, &target).and_then(|()| sync_parent(directory));
-                renamed.map_err(failed("move aside", directory))?;
+                remove_tree(&target)?;
+                fs::rename(directory, &target).at("move aside", directory)?;
+                sync_parent(directory)?;
             }
         }
         Ok(aside(&self.0.member, suffix))
@@ -148,25 +126,5 @@ fn aside(directory: &Path, suffix: &str) -> PathBuf {
 }
 
 fn read_timeline(snap: &Path) -> Result<Option<TimelineId>, FileError> {
-    Ok(etcd_snapshot::read_timeline(snap).map_err(failed("read the timeline in", snap))?.id)
-}
-
-fn exists(path: &Path) -> Result<bool, FileError> {
-    path.try_exists().map_err(failed("read", path))
-}
-
-fn delete(directory: &Path) -> Result<(), FileError> {
-    match fs::remove_dir_all(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        deleted => deleted.map_err(failed("delete", directory)),
-    }
-}
-
-fn sync_parent(path: &Path) -> io::Result<()> {
-    let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    File::open(parent.unwrap_or_else(|| Path::new(".")))?.sync_all()
-}
-
-fn failed(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> FileError {
-    move |source| FileError { action, path: path.to_owned(), source }
+    Ok(etcd_snapshot::read_timeline(snap)?.id)
 }

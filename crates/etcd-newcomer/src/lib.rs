@@ -27,7 +27,7 @@ mod seeds;
 mod size_file;
 
 pub use error::SearchError;
-pub use files::{FileError, Files};
+pub use files::Files;
 pub use options::Options;
 pub use search::{Event, Search};
 pub use seeds::SeedSource;

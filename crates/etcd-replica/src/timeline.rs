@@ -25,7 +25,7 @@ impl TimelineState {
     /// Reads the file. If it is damaged, the member gets its timeline from a peer again.
     pub(crate) fn load(snap_dir: PathBuf) -> Self {
         let timeline = etcd_snapshot::read_timeline(&snap_dir).unwrap_or_else(|error| {
-            warn!(path = %snap_dir.display(), %error, "cannot read the timeline; it is unknown for now");
+            warn!(%error, kind = %error.kind(), "cannot read the timeline; it is unknown for now");
             Timeline::default()
         });
         Self { snap_dir, timeline: RwLock::new(timeline) }
@@ -53,7 +53,7 @@ impl TimelineState {
     /// Stores the timeline. Blocks until the file is synced.
     fn set(&self, timeline: Timeline) {
         if let Err(error) = etcd_snapshot::write_timeline(&self.snap_dir, timeline) {
-            warn!(path = %self.snap_dir.display(), %error, "cannot store the timeline; it is unknown for now");
+            warn!(%error, kind = %error.kind(), "cannot store the timeline; it is unknown for now");
             return;
         }
         *self.timeline.write() = timeline;

@@ -37,9 +37,9 @@ pub enum StartError {
     /// The autopilot cannot search for the cluster.
     #[error(transparent)]
     Search(#[from] etcd_newcomer::SearchError),
-    /// A file of the autopilot cannot be used.
+    /// A small file of the data directory cannot be used.
     #[error(transparent)]
-    AutopilotFile(#[from] etcd_newcomer::FileError),
+    File(#[from] etcd_files::FileError),
     /// The name server for DNS discovery cannot be used.
     #[error("error setting up initial cluster: {0}")]
     NameServer(#[from] etcd_net::ResolverError),

@@ -3,11 +3,10 @@
 //! The timeline is not a row. Members of Go's etcd would lack that row, so their hash would differ, and they would
 //! copy an outdated one to restored clusters.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::io;
 use std::path::Path;
 
+use etcd_files::{At as _, FileError};
 use etcd_membership::{OriginId, Timeline};
 use etcd_storage::Bucket;
 
@@ -20,33 +19,25 @@ const FILE: &str = "timeline";
 ///
 /// # Errors
 /// If the file cannot be read, or `InvalidData` if it is damaged.
-pub fn read_timeline(snap_dir: &Path) -> io::Result<Timeline> {
-    match fs::read_to_string(snap_dir.join(FILE)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Timeline::default()),
-        text => text?.trim_end().parse().map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error)),
-    }
+pub fn read_timeline(snap_dir: &Path) -> Result<Timeline, FileError> {
+    let path = snap_dir.join(FILE);
+    let Some(text) = etcd_files::read_text(&path)? else { return Ok(Timeline::default()) };
+    text.trim_end()
+        .parse()
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+        .at("read", &path)
 }
 
 /// Replaces the timeline of the database in `snap_dir` atomically, and syncs it. An unknown one removes the file.
 ///
 /// # Errors
 /// If the file cannot be written.
-pub fn write_timeline(snap_dir: &Path, timeline: Timeline) -> io::Result<()> {
+pub fn write_timeline(snap_dir: &Path, timeline: Timeline) -> Result<(), FileError> {
     let path = snap_dir.join(FILE);
     if timeline == Timeline::default() {
-        match fs::remove_file(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            removed => removed?,
-        }
-    } else {
-        let unfinished = path.with_extension("unfinished");
-        let mut file =
-            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&unfinished)?;
-        file.write_all(format!("{timeline}\n").as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&unfinished, &path)?;
+        return etcd_files::remove_durably(&path);
     }
-    File::open(snap_dir)?.sync_all()
+    etcd_files::replace(&path, format!("{timeline}\n").as_bytes())
 }
 
 /// Returns the origin of a cluster that is restored from `backup`, with its revision increased by `bump`.
@@ -78,6 +69,8 @@ pub fn restored_origin(backup: &dyn Rows, bump: u64) -> Result<OriginId, CopyErr
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use etcd_storage::{Batch, Options, Storage};
 
     use super::*;

@@ -9,7 +9,8 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
-use etcd_convert::{DirectoryLock, Location, Owner, sync_directory};
+use etcd_convert::{DirectoryLock, Location, Owner};
+use etcd_files::sync_directory;
 
 /// A data directory that is locked for other `etcdutl` processes.
 pub(crate) struct DataDir {

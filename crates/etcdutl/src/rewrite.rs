@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, bail};
 use etcd_apply::records::{Record, TERM_KEY};
-use etcd_convert::{
-    Database, DirectoryLock, FIRST, Kind, LAST, Location, LockTimeout, Owner, sync_directory,
-};
+use etcd_convert::{Database, DirectoryLock, FIRST, Kind, LAST, Location, LockTimeout, Owner};
+use etcd_files::sync_directory;
 use etcd_membership::ClusterVersion;
 use etcd_snapshot::{Content, Rows as _, STORAGE_VERSION};
 use etcd_storage::{Bucket, Options, Storage};

@@ -93,9 +93,9 @@ impl DataDir {
     /// Replaces the timeline of the database.
     ///
     /// # Errors
-    /// `Unusable` if it cannot be written.
-    pub(crate) fn set_timeline(&self, timeline: Timeline) -> Result<(), DataDirError> {
-        etcd_snapshot::write_timeline(&self.snap, timeline).map_err(|source| unusable(&self.snap, source))
+    /// If it cannot be written.
+    pub(crate) fn set_timeline(&self, timeline: Timeline) -> Result<(), etcd_files::FileError> {
+        etcd_snapshot::write_timeline(&self.snap, timeline)
     }
 
     /// Returns the files that the autopilot keeps here.
