@@ -15,7 +15,7 @@
 //!
 //! - A member id belongs to one log. A member that has lost its log returns with a new id, so it cannot vote twice.
 //! - A cluster is only founded if all its members were empty at the same time. They all use the same list of founders.
-//! - A member that responds is never removed. Neither is a member that is known to have no autopilot.
+//! - A member that responds is never removed. Neither is a member that may have no autopilot ([`Roster`]).
 //! - A lost quorum is left to the operator: the remaining members may lack acknowledged writes.
 //!
 //! There is one limit. If all seeds are empty, a first start cannot be told from the loss of all data. Only a [`Bar`]
@@ -42,6 +42,7 @@ mod join;
 mod newcomer;
 mod pilot;
 mod profile;
+mod roster;
 mod settings;
 mod size;
 mod status;
@@ -55,6 +56,7 @@ pub use join::{JoinRequest, JoinResponse};
 pub use newcomer::{Newcomer, OldData, Seed, Step};
 pub use pilot::{Admission, Pilot, Round, View};
 pub use profile::{Bar, Phase, Profile, Reply, Running};
+pub use roster::Roster;
 pub use settings::{Settings, Timings};
 pub use size::{Size, SizeError};
 pub use status::{State, Status};

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use etcd_membership::{Cluster, MemberId, TimelineId};
 
-use crate::{Decision, JoinRequest, Phase, Profile, Reply, Running, Settings, State, Status};
+use crate::{Decision, JoinRequest, Phase, Profile, Reply, Roster, Running, Settings, State, Status};
 pub use admission::Admission;
 use contacts::Contacts;
 use situation::Situation;
@@ -71,11 +71,11 @@ pub struct Round {
 }
 
 impl Pilot {
-    /// Creates the autopilot of the member `id`.
-    pub fn new(id: MemberId) -> Self {
+    /// Creates the autopilot of the member `id`. `roster` is the last [`Pilot::roster`] of its previous process.
+    pub fn new(id: MemberId, roster: &Roster) -> Self {
         Self {
             id,
-            contacts: Contacts::default(),
+            contacts: Contacts::from_roster(roster),
             observed_at: None,
             leadership: (0, None),
             kept_up_for: None,
@@ -126,10 +126,16 @@ impl Pilot {
             } else {
                 view.connected.to_vec()
             },
+            roster: self.roster(),
             progress: view.progress,
             is_caught_up: self.is_caught_up(view),
         };
         Profile::new(self.id, view.settings, Phase::Running(running))
+    }
+
+    /// Returns what this member knows about the autopilots of the others. The driver stores it when a round changes it.
+    pub fn roster(&self) -> Roster {
+        self.contacts.roster()
     }
 
     /// Returns the state of this member and its cluster.

@@ -5,7 +5,7 @@ use std::fmt;
 use etcd_membership::{ClusterId, Member, MemberId, TimelineId};
 use serde::{Deserialize, Serialize};
 
-use crate::{Settings, Size};
+use crate::{Roster, Settings, Size};
 
 /// The outcome of one probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,6 +69,9 @@ pub struct Running {
     pub coordinator: Option<MemberId>,
     /// The members with which this one had direct contact in its last round.
     pub hears: Vec<MemberId>,
+    /// What this member knows about the autopilots of the others.
+    #[serde(default)]
+    pub roster: Roster,
     /// See [`View::progress`](crate::View::progress).
     pub progress: u64,
     /// Whether the member is a learner that has kept up for the stabilization time. This asks for its promotion.

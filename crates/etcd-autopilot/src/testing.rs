@@ -2,7 +2,7 @@
 
 use etcd_membership::{Cluster, ClusterId, Member, MemberId, TimelineId};
 
-use crate::{Phase, Profile, Running, Settings, Size, draw_id};
+use crate::{Phase, Profile, Roster, Running, Settings, Size, draw_id};
 
 pub(crate) const CLUSTER: ClusterId = ClusterId::new(7);
 pub(crate) const TIMELINE: Option<TimelineId> = Some(TimelineId::new(8));
@@ -45,6 +45,7 @@ pub(crate) fn running(cluster: &Cluster) -> Running {
         has_leader: true,
         coordinator: Some(id(1)),
         hears: Vec::new(),
+        roster: Roster::default(),
         progress: 0,
         is_caught_up: false,
     }

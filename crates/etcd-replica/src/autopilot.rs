@@ -5,6 +5,7 @@ mod changes;
 pub(crate) mod monitor;
 pub(crate) mod progress;
 mod requests;
+pub(crate) mod roster;
 mod rounds;
 
 use std::convert::Infallible;
@@ -22,6 +23,7 @@ use crate::log::ReplicatedLog;
 use crate::timeline::TimelineState;
 use monitor::AutopilotMonitor;
 use progress::ReceivedBytes;
+use roster::RosterFile;
 
 /// The options of the autopilot.
 #[derive(Clone)]
@@ -45,6 +47,7 @@ pub(crate) struct AutopilotDeps {
     pub(crate) log: Arc<ReplicatedLog>,
     pub(crate) timeline: Arc<TimelineState>,
     pub(crate) received: ReceivedBytes,
+    pub(crate) roster: RosterFile,
 }
 
 /// The autopilot of a running member.
@@ -65,7 +68,7 @@ impl Autopilot {
         Self {
             client: AutopilotClient::new(client, &options.token),
             started: Instant::now(),
-            pilot: Mutex::new(Pilot::new(deps.log.member_id)),
+            pilot: Mutex::new(Pilot::new(deps.log.member_id, &deps.roster.load())),
             observed: Notify::new(),
             changing: tokio::sync::Mutex::new(()),
             options,

@@ -19,6 +19,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::auth::{Authenticator, Tokens};
 use crate::autopilot::progress::ReceivedBytes;
+use crate::autopilot::roster::RosterFile;
 use crate::autopilot::{Autopilot, AutopilotDeps};
 use crate::background_tasks::TaskOptions;
 use crate::leases::LeaseManager;
@@ -176,6 +177,7 @@ impl Engine {
                 log: Arc::clone(&log),
                 timeline: Arc::clone(&timeline),
                 received: received_bytes,
+                roster: RosterFile::new(&snap_dir),
             };
             Arc::new(Autopilot::new(autopilot, deps, &peer_client))
         });

@@ -42,7 +42,7 @@ impl Situation<'_> {
     fn next_change(self, request: &JoinRequest, callback: &Reply) -> Result<Decision, Wait> {
         let former: Vec<&Member> =
             self.view.cluster.members().filter(|member| is_former(member, request)).collect();
-        former.iter().try_for_each(|member| self.check_replaceable(member, request))?;
+        former.iter().try_for_each(|member| self.check_replaceable(member))?;
         check_callback(request, callback)?;
         let staying = self.voters().filter(|voter| !is_former(voter, request)).count();
         if staying >= self.places(request.size) && self.dead_voter().is_none() {
@@ -65,13 +65,12 @@ impl Situation<'_> {
         }))
     }
 
-    fn check_replaceable(self, member: &Member, request: &JoinRequest) -> Result<(), Wait> {
+    fn check_replaceable(self, member: &Member) -> Result<(), Wait> {
         let is_displaced = self.contact(member).is_some_and(|contact| contact.is_displaced);
         if !is_displaced && !self.is_silent_for(member, Duration::ZERO) {
             return Err(Wait::Twin(member.into()));
         }
-        // A member cannot come back to a URL that the operator has given to the newcomer.
-        self.check_unprotected(member, shares_url(member, request))?;
+        self.check_unprotected(member)?;
         if !self.is_silent_for(member, self.view.settings.timings.replace_after()) {
             return Err(Wait::FormerSelf(member.into()));
         }
@@ -94,9 +93,6 @@ fn check_callback(request: &JoinRequest, callback: &Reply) -> Result<(), Wait> {
 }
 
 fn is_former(member: &Member, request: &JoinRequest) -> bool {
-    (member.is_started() && member.name == request.name) || shares_url(member, request)
-}
-
-fn shares_url(member: &Member, request: &JoinRequest) -> bool {
-    member.peer_urls.iter().any(|url| request.peer_urls.contains(url))
+    (member.is_started() && member.name == request.name)
+        || member.peer_urls.iter().any(|url| request.peer_urls.contains(url))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use etcd_membership::MemberId;
 
 use super::View;
-use crate::{Profile, Reply, Running};
+use crate::{Profile, Reply, Roster, Running};
 
 /// The contacts of all other members.
 #[derive(Debug, Clone, Default)]
@@ -17,8 +17,10 @@ pub(super) struct Contacts(BTreeMap<MemberId, Contact>);
 pub(super) struct Contact {
     /// The member's response in the last round.
     pub(super) profile: Option<Profile>,
-    /// Whether the member had an autopilot when it last responded. `None` if it has never responded to this process.
+    /// Whether the member had an autopilot when it last responded. `None` if no member is known to have seen it.
     pub(super) has_autopilot: Option<bool>,
+    /// Whether the member has shown in the last round if it has an autopilot.
+    is_identified: bool,
     /// Whether a process with another id has responded at its URL in the last round.
     pub(super) is_displaced: bool,
     /// Whether this member had direct contact with it in the last round.
@@ -32,6 +34,15 @@ pub(super) struct Contact {
 }
 
 impl Contacts {
+    pub(super) fn from_roster(roster: &Roster) -> Self {
+        let contact = |has_autopilot| Contact { has_autopilot: Some(has_autopilot), ..Contact::default() };
+        Self(roster.0.iter().map(|(id, has_autopilot)| (*id, contact(*has_autopilot))).collect())
+    }
+
+    pub(super) fn roster(&self) -> Roster {
+        Roster(self.0.iter().filter_map(|(id, contact)| Some((*id, contact.has_autopilot?))).collect())
+    }
+
     /// Records the replies of a round that took `elapsed`. Members without a reply are new, or were removed.
     pub(super) fn update(
         &mut self,
@@ -53,6 +64,18 @@ impl Contacts {
         for (id, contact) in &mut self.0 {
             let silent_for = contact.silent_for.map_or(Duration::ZERO, |time| time + elapsed);
             contact.silent_for = (!heard.contains(id)).then_some(silent_for);
+        }
+        self.merge_rosters();
+    }
+
+    /// Takes over what others know about the members that have not responded. Nobody knows whose knowledge is newer, so
+    /// "no autopilot" wins: that only leaves the removal to the operator.
+    fn merge_rosters(&mut self) {
+        let rosters: Vec<Roster> =
+            self.0.values().filter_map(Contact::running).map(|witness| witness.roster.clone()).collect();
+        for (id, contact) in self.0.iter_mut().filter(|(_, contact)| !contact.is_identified) {
+            let reports = rosters.iter().filter_map(|roster| roster.has_autopilot(*id));
+            contact.has_autopilot = reports.chain(contact.has_autopilot).min();
         }
     }
 
@@ -83,15 +106,15 @@ impl Contact {
     fn record(&mut self, id: MemberId, reply: Reply, is_connected: bool) {
         self.is_displaced = reply.profile().is_some_and(|profile| profile.id != id);
         self.is_heard = is_connected || !(self.is_displaced || matches!(reply, Reply::Silent(_)));
-        self.profile = None;
-        match reply {
-            Reply::Profile(profile) if profile.id == id => {
-                (self.has_autopilot, self.profile) = (Some(true), Some(profile));
-            }
+        let (shown, profile) = match reply {
+            Reply::Profile(profile) if profile.id == id => (Some(true), Some(profile)),
             // This reply has no id. Only the connection shows that it comes from this member.
-            Reply::NoAutopilot if is_connected => self.has_autopilot = Some(false),
-            _ => {}
-        }
+            Reply::NoAutopilot if is_connected => (Some(false), None),
+            _ => (None, None),
+        };
+        self.profile = profile;
+        self.is_identified = shown.is_some();
+        self.has_autopilot = shown.or(self.has_autopilot);
     }
 
     fn record_progress(&mut self, elapsed: Duration) {

@@ -49,12 +49,12 @@ impl<'a> Situation<'a> {
         let time = self.view.settings.timings.drop_learner_after();
         self.learners().find(|learner| {
             let is_stuck = self.contact(learner).is_some_and(|contact| contact.stalled_for >= time);
-            is_stuck && is_drawn(learner.id) && self.check_unprotected(learner, false).is_ok()
+            is_stuck && is_drawn(learner.id) && self.check_unprotected(learner).is_ok()
         })
     }
 
     fn check_removable(self, voter: &Member) -> Result<(), Wait> {
-        self.check_unprotected(voter, false)?;
+        self.check_unprotected(voter)?;
         self.check_quorum_without(voter)
     }
 

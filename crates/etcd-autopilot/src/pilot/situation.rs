@@ -100,11 +100,11 @@ impl<'a> Situation<'a> {
         sizes.fold(size.max(self.view.settings.size), Size::max).get()
     }
 
-    /// Checks that a member has an autopilot. If it has never responded to this process, its id or `otherwise` decides.
-    pub(super) fn check_unprotected(self, member: &Member, otherwise: bool) -> Result<(), Wait> {
+    /// Checks that a member has an autopilot. If no member has seen it, an autopilot must have drawn its id.
+    pub(super) fn check_unprotected(self, member: &Member) -> Result<(), Wait> {
         match self.contact(member).and_then(|contact| contact.has_autopilot) {
             Some(true) => Ok(()),
-            None if otherwise || is_drawn(member.id) => Ok(()),
+            None if is_drawn(member.id) => Ok(()),
             _ => Err(Wait::Protected(member.into())),
         }
     }

@@ -22,7 +22,7 @@ struct Fixture {
 impl Fixture {
     fn new(voters: u64, size: u64) -> Self {
         let mut fixture = Self {
-            pilot: Pilot::new(id(1)),
+            pilot: Pilot::new(id(1), &Roster::default()),
             settings: settings(1, size),
             cluster: cluster(voters),
             now: Duration::ZERO,
@@ -273,6 +273,44 @@ fn a_member_without_an_autopilot_is_not_replaced() {
     leader.wipe(3);
     leader.pass(100);
     assert_eq!(leader.admit(3, 3), wait(Wait::Protected(peer(3))));
+}
+
+#[test]
+fn a_restart_does_not_forget_a_member_without_an_autopilot() {
+    let mut leader = Fixture::new(3, 3);
+    leader.replies.insert(id(3), Reply::NoAutopilot);
+    leader.pass(1);
+    leader.wipe(3);
+    leader.pilot = Pilot::new(id(1), &leader.pilot.roster());
+    leader.pass(100);
+    assert_eq!(leader.admit(3, 3), wait(Wait::Protected(peer(3))));
+}
+
+#[test]
+fn a_silent_member_is_only_replaced_if_nobody_doubts_its_autopilot() {
+    let derived = MemberId::new(4);
+    for (silent, own, witness, is_replaced) in [
+        (derived, None, None, false),
+        (derived, Some(true), None, true),
+        (derived, None, Some(true), true),
+        (derived, Some(true), Some(false), false),
+        (derived, Some(false), Some(true), false),
+        (id(4), None, None, true),
+        (id(4), None, Some(false), false),
+    ] {
+        let roster = |entry: Option<bool>| Roster(entry.map(|has| (silent, has)).into_iter().collect());
+        let mut leader = Fixture::new(3, 5);
+        leader.cluster.apply(&Change::Add(Member { id: silent, ..voter(4) }));
+        leader.pilot = Pilot::new(id(1), &roster(own));
+        leader.run(2, 5, |view| view.roster = roster(witness));
+        leader.pass(100);
+        let admission = leader.admit(4, 5);
+        assert_eq!(
+            matches!(admission, Admission::Propose(_)),
+            is_replaced,
+            "{own:?} {witness:?}: {admission:?}"
+        );
+    }
 }
 
 #[test]

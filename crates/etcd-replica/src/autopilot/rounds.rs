@@ -14,9 +14,16 @@ impl Autopilot {
         self.publish_status();
         loop {
             let round = self.round().await;
-            self.with_pilot(|pilot, view| pilot.observe(view, round));
+            let changed_roster = self.with_pilot(|pilot, view| {
+                let before = pilot.roster();
+                pilot.observe(view, round);
+                Some(pilot.roster()).filter(|after| *after != before)
+            });
             self.publish_status();
             self.observed.notify_one();
+            if let Some(roster) = changed_roster {
+                self.deps.roster.store(roster).await;
+            }
             sleep(self.options.timings.pause()).await;
         }
     }

@@ -1,6 +1,7 @@
 //! The data of a member: its Raft log and its state machine. Every change is durable at once.
 
 use bytes::{Buf as _, Bytes};
+use etcd_autopilot::Roster;
 use etcd_consensus::{Core, CoreOptions, Position, RecoveredLog, bootstrap};
 use etcd_membership::{Change, Cluster, ClusterId, MemberId, TimelineId};
 use etcd_proto::prost::Message as _;
@@ -15,6 +16,7 @@ const MAX_ENTRIES: usize = 24;
 pub(super) struct Log {
     pub(super) id: MemberId,
     pub(super) timeline: Option<TimelineId>,
+    pub(super) roster: Roster,
     pub(super) machine: Machine,
     mark: Position,
     entries: Vec<raftpb::Entry>,
@@ -36,7 +38,8 @@ impl Log {
     pub(super) fn empty(id: MemberId, cluster_id: ClusterId, timeline: Option<TimelineId>) -> Self {
         let (position, conf_state) = Default::default();
         let machine = Machine { position, conf_state, cluster: Cluster::new(cluster_id, []), digest: 0 };
-        Self { id, timeline, machine, mark: position, entries: Vec::new(), hard_state: Default::default() }
+        let (roster, entries, hard_state) = Default::default();
+        Self { id, timeline, roster, machine, mark: position, entries, hard_state }
     }
 
     /// Creates the log of a founder.

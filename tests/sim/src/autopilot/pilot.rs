@@ -62,8 +62,8 @@ pub(super) fn view<'a>(host: &'a Host, log: &'a Log, raft: &Raft, now: u64) -> V
 }
 
 impl PilotDriver {
-    pub(super) fn new(id: MemberId) -> Self {
-        Self { decider: Pilot::new(id), round: None, next_round: 0, job: None }
+    pub(super) fn new(log: &Log) -> Self {
+        Self { decider: Pilot::new(log.id, &log.roster), round: None, next_round: 0, job: None }
     }
 
     pub(super) fn tick(&mut self, host: &Host, log: &Log, raft: &mut Raft, env: &mut Env) {

@@ -88,7 +88,7 @@ impl Site {
     fn run(&mut self, env: &mut Env, first_peers: Vec<usize>) {
         self.process = Some(match &self.disk.log {
             Some(log) => {
-                let pilot = (!self.host.is_go).then(|| Box::new(PilotDriver::new(log.id)));
+                let pilot = (!self.host.is_go).then(|| Box::new(PilotDriver::new(log)));
                 Process::Member(Box::new(Raft::start(log, first_peers, env)), pilot)
             }
             None => {
@@ -124,6 +124,7 @@ impl Site {
                 raft.tick(&self.host, log, env);
                 if let Some(pilot) = pilot {
                     pilot.tick(&self.host, log, raft, env);
+                    log.roster = pilot.decider.roster();
                 }
                 raft.completed.clear();
                 raft.drain(&self.host, log, env);

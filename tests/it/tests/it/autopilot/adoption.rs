@@ -64,10 +64,14 @@ fn a_member_of_go_etcd_is_never_removed() {
     setup.replace(cluster, 1);
     load.wait_for_responses(RESPONSES);
 
-    // An empty member at its address does not replace it.
+    // An empty member at its address does not replace it, also if no running process has seen it.
     let cluster = &mut load.cluster;
     let ids = voters(cluster, &THREE);
     cluster.stop(GO).unwrap();
+    for index in [0, 1] {
+        cluster.kill(index).unwrap();
+        setup.start_with(cluster, index, &[REMOVE_DEAD]);
+    }
     let data = cluster.member(GO).spec().data_dir.clone();
     let kept = data.with_extension("kept");
     std::fs::rename(&data, &kept).unwrap();
