@@ -11,7 +11,9 @@ use crate::cursor::Cursor;
 use crate::disk::Disk;
 use crate::encode::Encoder;
 use crate::error::At as _;
+use crate::inventory::{Extent, Inventory};
 use crate::segment::{Segment, SegmentName};
+use crate::wal::End;
 use crate::{CreateError, Metadata, Options, Wal, exists};
 
 /// Builds the log in a temporary directory beside `dir` and renames it: a crash leaves a complete log or
@@ -46,6 +48,8 @@ pub(crate) fn create(
     file.allocate(options.segment_bytes).at(&path)?;
     let mut encoder = Encoder::new(0);
     encoder.header(metadata, &HardState::default());
+    // The file gets its name only after a sync.
+    encoder.sync_marker();
     encoder.snapshot(&walpb::Snapshot::default());
     let offset = encoder.bytes().len() as u64;
     file.write_at(encoder.bytes(), 0).at(&path)?;
@@ -60,7 +64,9 @@ pub(crate) fn create(
         disk.sync_dir(parent).at(parent)?;
     }
     let segments = vec![Segment { name, file }];
-    Ok(Wal::assemble(disk, dir, options, metadata, segments, offset, encoder, Cursor::default(), vec![0]))
+    let inventory = Inventory::new(vec![Extent { name, length: offset }], 0);
+    let end = End { offset, encoder, cursor: Cursor::default(), needs_marker: true };
+    Ok(Wal::assemble(disk, dir, options, metadata, segments, inventory, end, vec![0]))
 }
 
 fn is_missing(disk: &dyn Disk, dir: &Path) -> bool {

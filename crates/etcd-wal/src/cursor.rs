@@ -5,6 +5,9 @@ use etcd_proto::walpb;
 
 use crate::Corruption;
 
+/// No member reaches a higher index. The limit leaves room for additions.
+const MAX_INDEX: u64 = 1 << 62;
+
 /// The state of a log after its last record.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Cursor {
@@ -34,6 +37,9 @@ impl Cursor {
     pub(crate) fn entry(&mut self, entry: &Entry, before: Option<u64>) -> Result<Effect, Corruption> {
         if entry.index <= self.state.commit {
             return Err(Corruption::Committed);
+        }
+        if entry.index > MAX_INDEX {
+            return Err(Corruption::Content);
         }
         let mut effect = Effect::None;
         if entry.index - 1 > self.last {
@@ -65,6 +71,9 @@ impl Cursor {
 
     /// Checks and adds a snapshot mark. `term` is the term of the log's entry at the same index, if known.
     pub(crate) fn mark(&mut self, mark: &walpb::Snapshot, term: Option<u64>) -> Result<Effect, Corruption> {
+        if mark.index > MAX_INDEX {
+            return Err(Corruption::Content);
+        }
         let at_last = mark.index == self.last && self.last_term != 0;
         let term = term.or_else(|| at_last.then_some(self.last_term));
         if term.is_some_and(|term| term != mark.term) {

@@ -4,7 +4,8 @@
 //! old ones are zeros, as in the whole unused part of a segment. So there are two signs of a torn write: a *whole
 //! sector of zeros* inside a record, or a file that ends inside a record. Everything else is damage: a length
 //! word with unexpected bits, a record that contradicts its length, a wrong checksum although no sector is
-//! missing. A length word itself cannot be torn: it has eight bytes and is aligned to eight bytes.
+//! missing. A length word itself cannot be torn: it has eight bytes and is aligned to eight bytes. A later sync marker
+//! proves that what looks torn is damage; the caller looks for one.
 //!
 //! Two words of a record can be restored if they were alone in a lost sector. The first word is the length,
 //! which follows from the rest of the record. The last word can be restored if only one of its bits was set,
@@ -20,6 +21,7 @@ use etcd_proto::walpb;
 
 use crate::encode::{kind, length_word};
 use crate::header::{Header, Parsed, varint};
+use crate::marker::Markers;
 use crate::syndrome::{self, Flip};
 use crate::{Corruption, Metadata};
 
@@ -41,7 +43,7 @@ pub enum Record {
     Entry(Entry),
     /// Term, vote and commit index.
     HardState(HardState),
-    /// Checksum of all records before this one; the first record of each segment.
+    /// Checksum of all records before this one: the first record of a segment, or a sync marker.
     Crc(u32),
     /// A snapshot mark: the storage held all entries up to this index, with this Raft configuration.
     Mark(walpb::Snapshot),
@@ -77,6 +79,7 @@ pub(crate) struct Decoder<'a> {
     /// then.
     crc: Option<u32>,
     lost_words: Vec<LostWord>,
+    markers: Markers,
 }
 
 /// A word that was alone in a lost sector, and could be restored from the rest of its record.
@@ -89,7 +92,16 @@ pub(crate) struct LostWord {
 
 impl<'a> Decoder<'a> {
     pub(crate) fn new(bytes: &'a [u8], crc: Option<u32>) -> Self {
-        Self { bytes, offset: 0, records: 0, crc, lost_words: Vec::new() }
+        Self { bytes, offset: 0, records: 0, crc, lost_words: Vec::new(), markers: Markers::default() }
+    }
+
+    /// Continues a segment after its header. `bytes` begin with a record, and `crc` is the checksum before it.
+    pub(crate) fn resume(bytes: &'a [u8], crc: u32) -> Self {
+        Self { records: 2, ..Self::new(bytes, Some(crc)) }
+    }
+
+    pub(crate) fn markers(&self) -> Markers {
+        self.markers
     }
 
     pub(crate) fn offset(&self) -> u64 {
@@ -123,11 +135,7 @@ impl<'a> Decoder<'a> {
     }
 
     fn step_frame(&mut self, word: u64) -> Result<Step, Corruption> {
-        let length = usize::try_from(word & !(0xff << 56)).map_err(|_| Corruption::Length)?;
-        let (expected, padding) = length_word(length);
-        if word != expected {
-            return Err(Corruption::Length);
-        }
+        let (length, padding) = lengths(word).ok_or(Corruption::Length)?;
         let start = self.offset + WORD;
         let end =
             start.checked_add(length).and_then(|end| end.checked_add(padding)).ok_or(Corruption::Length)?;
@@ -183,6 +191,9 @@ impl<'a> Decoder<'a> {
                 self.lost_words.push(LostWord { offset: last_word as u64, bytes });
                 self.accept(header, &data, range.end)
             }
+            // Lost sectors can change the checksum like one bit: by chance in 1 of 500 records of 1 MB. Markers tell
+            // without such errors whether the record was synced.
+            Some(_) if self.markers.exist() => Ok(Step::Torn),
             Some(_) => Err(Corruption::Checksum),
         }
     }
@@ -233,6 +244,7 @@ impl<'a> Decoder<'a> {
         }
         let record = decode_record(header, data)?;
         let offset = self.offset();
+        self.markers.note(header.kind == kind::CRC && self.records > 0);
         self.crc = Some(header.crc);
         self.offset = end;
         self.records += 1;
@@ -251,6 +263,19 @@ impl<'a> Decoder<'a> {
     fn begins_lost_sector(&self, at: usize) -> bool {
         at.is_multiple_of(SECTOR) && is_zero(&self.bytes[at..(at + SECTOR).min(self.bytes.len())])
     }
+}
+
+/// Returns the length of the record and of the padding that a length word announces, if the word is valid.
+fn lengths(word: u64) -> Option<(usize, usize)> {
+    let length = usize::try_from(word & !(0xff << 56)).ok()?;
+    let (expected, padding) = length_word(length);
+    (word == expected).then_some((length, padding))
+}
+
+/// Returns the size of the frame that begins with `bytes`, according to its length word.
+pub(crate) fn frame_size(bytes: &[u8]) -> Option<u64> {
+    let (length, padding) = lengths(u64::from_le_bytes(*bytes.first_chunk()?))?;
+    Some(length as u64 + (WORD + padding) as u64)
 }
 
 fn decode_record(header: &Header, data: &[u8]) -> Result<Record, Corruption> {

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::decode::Located;
 use crate::disk::Disk;
-use crate::error::At as _;
-use crate::read::{read, scan};
+use crate::read::{read_segment, scan};
 use crate::segment::SegmentName;
 use crate::{Corruption, OpenError, open};
 
@@ -52,8 +51,7 @@ impl<'a> Dump<'a> {
 
     fn load(&mut self, name: SegmentName) -> Result<(), OpenError> {
         let path = name.path(&self.dir);
-        let file = self.disk.open(&path, false).at(&path)?;
-        let bytes = read(&*file, &path)?;
+        let bytes = read_segment(self.disk, &self.dir, name)?;
         let (decoded, crc) =
             decode_segment(&bytes, self.crc.or_else(|| name.first_crc()), self.segments.is_empty());
         self.crc = crc;

@@ -6,7 +6,7 @@
 //! record  | 08 type | 10 crc (varint) | 1a length data      |
 //! ```
 //! `crc` is the CRC-32C of the data of this record and all records before it. The first record of a segment
-//! carries only the checksum and has no data.
+//! carries only the checksum and has no data. So do sync markers, see `marker.rs`.
 //!
 //! Fields are written even if they are zero, as Go etcd does, so that equal logs have equal bytes.
 
@@ -26,7 +26,8 @@ pub(crate) mod kind {
     pub(crate) const SNAPSHOT: u8 = 5;
 }
 
-/// Upper bound of what a frame adds to an entry's data: length word, record header, entry header, padding.
+/// Upper bound of what a frame adds to an entry's data: length word, record header, entry header, padding. It has
+/// room for a sync marker, too.
 pub(crate) const FRAME_OVERHEAD: usize = 96;
 
 /// Encodes records into one reused buffer, and keeps the running checksum.
@@ -39,6 +40,11 @@ pub(crate) struct Encoder {
 impl Encoder {
     pub(crate) fn new(crc: u32) -> Self {
         Self { crc, buffer: Vec::new() }
+    }
+
+    /// Returns the checksum of all records so far.
+    pub(crate) fn crc(&self) -> u32 {
+        self.crc
     }
 
     /// Returns the bytes encoded since the last [`clear`](Self::clear).
@@ -66,6 +72,11 @@ impl Encoder {
         if *state != HardState::default() {
             self.state(state);
         }
+    }
+
+    /// Encodes a sync marker. It does not change the checksum.
+    pub(crate) fn sync_marker(&mut self) {
+        self.frame(kind::CRC, None);
     }
 
     pub(crate) fn entry(&mut self, entry: &Entry) {

@@ -44,6 +44,9 @@ pub enum Corruption {
     /// header, or the storage already holds its entry.
     #[error("incomplete record")]
     Incomplete,
+    /// A record that looks torn, but a later write proves that it was synced.
+    #[error("synced data is lost")]
+    Hole,
 }
 
 /// The error of creating a log.
@@ -94,7 +97,7 @@ pub enum OpenError {
         /// The locked segment.
         path: PathBuf,
     },
-    /// A segment between others is missing.
+    /// A segment is missing: between others, or before the first one, and no later segment has a mark.
     #[error("a segment is missing before {}", path.display())]
     MissingSegment {
         /// The segment after the gap.
@@ -110,8 +113,23 @@ pub enum OpenError {
         /// The kind of damage.
         damage: Corruption,
     },
-    /// The log has no committed mark at or before the index that the storage holds: log and storage do not
-    /// belong together.
+    /// The log ends before the index that the storage holds: it was truncated, or its last segments are missing.
+    #[error("the log in {} ends at index {last}, but the database is at index {applied}", dir.display())]
+    Behind {
+        /// The log's directory.
+        dir: PathBuf,
+        /// The highest index in the log.
+        last: u64,
+        /// The index passed to [`Wal::open`](crate::Wal::open).
+        applied: u64,
+    },
+    /// A segment has disappeared while the log was open.
+    #[error("{} was removed while it was in use", path.display())]
+    Removed {
+        /// The segment.
+        path: PathBuf,
+    },
+    /// The storage is older than the oldest mark. The log is whole, and can be opened with a newer storage.
     #[error("no snapshot mark at or before index {at_or_before} in {}", dir.display())]
     NoMark {
         /// The log's directory.
@@ -141,6 +159,60 @@ pub enum OpenError {
         /// The I/O error.
         source: io::Error,
     },
+}
+
+impl OpenError {
+    /// Returns whether it is proven that the log has lost or changed records that were synced. Its member may then have
+    /// forgotten a vote or an acknowledged entry.
+    ///
+    /// `NotFound` is no proof, because a new member has no log either.
+    pub fn is_corruption(&self) -> bool {
+        match self {
+            Self::MissingSegment { .. }
+            | Self::Damaged { .. }
+            | Self::Behind { .. }
+            | Self::Removed { .. }
+            | Self::TooLarge { .. } => true,
+            Self::NotFound { .. }
+            | Self::Locked { .. }
+            | Self::NoMark { .. }
+            | Self::NoSpace { .. }
+            | Self::Io { .. } => false,
+        }
+    }
+}
+
+/// The error of preparing a log for another storage.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum AnnounceError {
+    /// The storage ends before the newest mark.
+    #[error("the database is at index {index}, before the newest snapshot mark of the log at {mark}")]
+    TooOld {
+        /// The index that the storage holds.
+        index: u64,
+        /// The index of the mark.
+        mark: u64,
+    },
+    /// The storage contradicts a committed entry, so it has another history.
+    #[error("the database at index {index} contradicts a committed entry of the log")]
+    Diverged {
+        /// The index that the storage holds.
+        index: u64,
+    },
+    /// The log cannot be opened.
+    #[error("cannot open the write-ahead log")]
+    Open(#[from] OpenError),
+    /// The mark cannot be written.
+    #[error("cannot write a snapshot mark")]
+    Append(#[from] AppendError),
+}
+
+impl AnnounceError {
+    /// Returns whether the disk is full.
+    pub fn is_disk_full(&self) -> bool {
+        matches!(self, Self::Open(OpenError::NoSpace { .. }) | Self::Append(AppendError::NoSpace { .. }))
+    }
 }
 
 /// The error of appending records.
@@ -208,6 +280,13 @@ impl<T> At<T> for io::Result<T> {
 
 macro_rules! from_disk_error {
     ($($error:ident),*) => {$(
+        impl $error {
+            /// Returns whether the disk is full. No synced record is lost; try again when there is space, as after a crash.
+            pub fn is_disk_full(&self) -> bool {
+                matches!(self, Self::NoSpace { .. })
+            }
+        }
+
         impl From<DiskError> for $error {
             fn from(DiskError { path, source }: DiskError) -> Self {
                 match source.kind() {

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use crate::disk::Disk;
 use crate::encode::Encoder;
 use crate::error::At as _;
+use crate::inventory::{Extent, Inventory};
 use crate::read::{Scan, read, scan};
 use crate::replay::{Replay, Replayed};
 use crate::segment::{self, Segment, SegmentName};
+use crate::wal::End;
 use crate::{Corruption, OpenError, Options, Recovered, Wal, repair};
 
 pub(crate) fn open(
@@ -27,14 +29,16 @@ pub(crate) fn open(
 
     let Replayed { metadata, mark, hard_state, entries, cursor, marks } = replayed;
     let encoder = Encoder::new(scan.crc);
-    let wal = Wal::assemble(disk, dir, options, metadata, segments, scan.end, encoder, cursor, marks);
+    let inventory = Inventory::new(extents(&segments, dir)?, mark.index);
+    let end = End { offset: scan.end, encoder, cursor, needs_marker: scan.markers.is_next_due() };
+    let wal = Wal::assemble(disk, dir, options, metadata, segments, inventory, end, marks);
     Ok((wal, Recovered { metadata, mark, hard_state, entries, repaired }))
 }
 
 /// Reads a log like [`Wal::open`], but changes nothing and takes no locks. A torn tail is skipped, not repaired.
 ///
 /// # Errors
-/// `NotFound`, `Damaged`, `MissingSegment`, `NoMark` or `TooLarge`; otherwise an I/O error.
+/// `NotFound`, `NoMark` or [corruption](OpenError::is_corruption); otherwise an I/O error.
 pub fn read_only(disk: &dyn Disk, dir: &Path, at_or_before: u64) -> Result<Recovered, OpenError> {
     let open = |name: SegmentName| -> Result<Segment, OpenError> {
         let path = name.path(dir);
@@ -60,6 +64,13 @@ pub(crate) fn names(disk: &dyn Disk, dir: &Path) -> Result<Vec<SegmentName>, Ope
     }
 }
 
+fn extents(segments: &[Segment], dir: &Path) -> Result<Vec<Extent>, OpenError> {
+    let extent = |Segment { name, file }: &Segment| {
+        Ok(Extent { name: *name, length: file.len().at(&name.path(dir))? })
+    };
+    segments.iter().map(extent).collect()
+}
+
 fn lock(disk: &dyn Disk, dir: &Path, names: &[SegmentName]) -> Result<Vec<Segment>, OpenError> {
     let open = |&name: &SegmentName| {
         let path = name.path(dir);
@@ -78,27 +89,38 @@ fn replay(
     dir: &Path,
     at_or_before: u64,
 ) -> Result<(Replayed, Scan, Vec<u8>), OpenError> {
-    let count = segments.len();
-    let mut start = segments.iter().rposition(|segment| segment.name.index <= at_or_before).unwrap_or(0);
+    let mut start = segment::position_of(segments.iter().map(|segment| segment.name), at_or_before);
     let mut step = 1;
     loop {
         let mut replay = Replay::new(at_or_before, segments[start].name.index);
         let (scan, tail) = replay_from(&segments[start..], dir, &mut replay)?;
-        let last = &segments[count - 1].name.path(dir);
-        let damaged = |damage| OpenError::Damaged { path: last.clone(), offset: scan.end, damage };
-        // The storage holds only entries that were synced. So a tail that lacks such an entry is damaged, not
-        // torn. (Marks count too: a received snapshot brings data into the storage without entries in the
-        // log.)
-        if scan.torn && replay.reach() < at_or_before && at_or_before != u64::MAX {
-            return Err(damaged(Corruption::Incomplete));
-        }
+        let path = &segments[segments.len() - 1].name.path(dir);
+        let damaged = |damage| OpenError::Damaged { path: path.clone(), offset: scan.end, damage };
+        // The storage holds only entries that were synced, and snapshots whose mark was synced.
+        let (last, may_be_behind) = (replay.reach(), replay.may_be_behind());
+        let is_behind = last < at_or_before && at_or_before != u64::MAX;
         match replay.finish().map_err(damaged)? {
+            Some(_) if is_behind && scan.torn => return Err(damaged(Corruption::Incomplete)),
+            Some(_) if is_behind && !may_be_behind => {
+                return Err(OpenError::Behind { dir: dir.to_path_buf(), last, applied: at_or_before });
+            }
             Some(replayed) => return Ok((replayed, scan, tail)),
-            None if start == 0 => return Err(OpenError::NoMark { dir: dir.to_path_buf(), at_or_before }),
             // The mark is usually in the segment before. Otherwise go back twice as far each time, so that no segment is
             // read often.
-            None => (start, step) = (start.saturating_sub(step), 2 * step),
+            None if start > 0 => (start, step) = (start.saturating_sub(step), 2 * step),
+            None if at_or_before != u64::MAX => return Err(too_old_or_corrupt(segments, dir, at_or_before)),
+            // Every log begins with a mark, and a release keeps one.
+            None if segments[0].name.seq == 0 => return Err(damaged(Corruption::Incomplete)),
+            None => return Err(OpenError::MissingSegment { path: segments[0].name.path(dir) }),
         }
+    }
+}
+
+/// Returns the error of a log that has no mark for its storage. If it has a later one, the fault is with the storage.
+fn too_old_or_corrupt(segments: &[Segment], dir: &Path, at_or_before: u64) -> OpenError {
+    match replay(segments, dir, u64::MAX) {
+        Ok(_) => OpenError::NoMark { dir: dir.to_path_buf(), at_or_before },
+        Err(error) => error,
     }
 }
 
@@ -112,6 +134,7 @@ fn replay_from(segments: &[Segment], dir: &Path, replay: &mut Replay) -> Result<
         let scanned =
             scan(&bytes, crc.or_else(|| segment.name.first_crc()), last, |_, record| replay.record(record))
                 .map_err(|(offset, damage)| OpenError::Damaged { path, offset, damage })?;
+        replay.markers(scanned.markers);
         if last {
             return Ok((scanned, bytes));
         }

@@ -48,6 +48,21 @@ pub struct Recovered {
     pub repaired: Option<Repair>,
 }
 
+impl Recovered {
+    /// Returns the index of the last entry, or of the mark if no entry follows it.
+    pub fn last_index(&self) -> u64 {
+        self.entries.last().map_or(self.mark.index, |entry| entry.index)
+    }
+
+    /// Returns the term at `index`, if it is that of the mark or of an entry.
+    pub fn term_of(&self, index: u64) -> Option<u64> {
+        match usize::try_from(index.checked_sub(self.mark.index)?).ok()? {
+            0 => Some(self.mark.term),
+            distance => self.entries.get(distance - 1).map(|entry| entry.term),
+        }
+    }
+}
+
 /// A repair of the last segment: a torn record was removed, or restored if the rest of it was complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]

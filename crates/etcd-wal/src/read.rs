@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use crate::decode::{Decoder, LostWord, Step, is_zero};
-use crate::disk::DiskFile;
+use crate::disk::{Disk, DiskFile};
 use crate::error::At as _;
+use crate::marker::{self, Markers};
+use crate::segment::SegmentName;
 use crate::{Corruption, OpenError, Record};
 
 /// Maximum length of a segment, in bytes. A segment is read into memory as a whole.
@@ -33,6 +35,12 @@ pub(crate) fn read(file: &dyn DiskFile, path: &Path) -> Result<Vec<u8>, OpenErro
     Ok(bytes)
 }
 
+/// Opens a segment without a lock, and reads it.
+pub(crate) fn read_segment(disk: &dyn Disk, dir: &Path, name: SegmentName) -> Result<Vec<u8>, OpenError> {
+    let path = name.path(dir);
+    read(&*disk.open(&path, false).at(&path)?, &path)
+}
+
 /// The result of reading one segment.
 #[derive(Debug)]
 pub(crate) struct Scan {
@@ -44,10 +52,11 @@ pub(crate) struct Scan {
     pub(crate) torn: bool,
     /// Words to write back before `end`.
     pub(crate) lost_words: Vec<LostWord>,
+    pub(crate) markers: Markers,
 }
 
 /// Passes each record of a segment to `visit`. Only the last segment may be torn, and never in its header:
-/// the header is synced before the segment gets its name.
+/// the header is synced before the segment gets its name. Nothing before a sync marker may be torn.
 pub(crate) fn scan(
     bytes: &[u8],
     crc: Option<u32>,
@@ -65,10 +74,19 @@ pub(crate) fn scan(
             Step::End => false,
             Step::Torn => true,
         };
-        let incomplete = (torn || !decoder.lost_words().is_empty()) && !last || !decoder.past_header();
+        let markers = decoder.markers();
+        // A marker that begins the torn write says nothing about that write.
+        let later = bytes.get(offset as usize + 8..).unwrap_or_default();
+        if torn && markers.are_reliable() && marker::is_in(later) {
+            return Err((offset, Corruption::Hole));
+        }
+        if let Some(word) = decoder.lost_words().first().filter(|_| !last) {
+            return Err((word.offset, Corruption::Incomplete));
+        }
+        let incomplete = torn && !last || !decoder.past_header();
         return match (incomplete, decoder.crc()) {
             (false, Some(crc)) => {
-                Ok(Scan { end: offset, crc, torn, lost_words: decoder.lost_words().to_vec() })
+                Ok(Scan { end: offset, crc, torn, lost_words: decoder.lost_words().to_vec(), markers })
             }
             _ => Err((offset, Corruption::Incomplete)),
         };
@@ -78,7 +96,7 @@ pub(crate) fn scan(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Disk as _, FsDisk};
+    use crate::FsDisk;
 
     #[test]
     fn bytes_after_empty_blocks_are_read() {

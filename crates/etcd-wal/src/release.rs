@@ -1,8 +1,8 @@
 //! Removes segments that are no longer needed.
 
 use crate::Wal;
-use crate::error::ReleaseError;
-use crate::segment::Segment;
+use crate::error::{At as _, DiskError, ReleaseError};
+use crate::segment::{self, Segment};
 
 impl Wal {
     /// Removes segments whose entries the storage durably holds. The storage holds all entries up to `index`.
@@ -23,30 +23,27 @@ impl Wal {
             return Ok(0);
         };
         self.marks.retain(|&other| other >= mark);
-        let needed = self.segments.iter().rposition(|segment| segment.name.index <= mark).unwrap_or(0);
+        self.inventory.set_mark(mark);
+        let needed = segment::position_of(self.segments.iter().map(|segment| segment.name), mark);
         let surplus = match self.options.max_wals {
             0 => 0,
             keep => self.segments.len().saturating_sub(keep),
         };
         let count = needed.min(surplus);
         for _ in 0..count {
-            self.remove_oldest()?;
-        }
-        if count > 0 && !self.options.no_sync {
-            let removed = self.disk.sync_dir(&self.dir);
-            removed.map_err(|source| ReleaseError::Remove { path: self.dir.clone(), source })?;
+            self.remove_oldest()
+                .map_err(|DiskError { path, source }| ReleaseError::Remove { path, source })?;
         }
         Ok(count)
     }
 
-    /// Removes the oldest segment. A crash between two removals therefore leaves no gap.
-    fn remove_oldest(&mut self) -> Result<(), ReleaseError> {
-        let Some(Segment { name, .. }) = self.segments.first() else { return Ok(()) };
-        let path = name.path(&self.dir);
-        match self.disk.remove_file(&path) {
-            // Another program has removed it already.
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
-            result => result.map_err(|source| ReleaseError::Remove { path, source })?,
+    /// Removes the oldest segment durably. A crash between two removals therefore leaves no gap.
+    fn remove_oldest(&mut self) -> Result<(), DiskError> {
+        let Some(&Segment { name, .. }) = self.segments.first() else { return Ok(()) };
+        self.inventory.forget_through(name);
+        segment::remove(&*self.disk, &name.path(&self.dir))?;
+        if !self.options.no_sync {
+            self.disk.sync_dir(&self.dir).at(&self.dir)?;
         }
         self.segments.remove(0);
         Ok(())

@@ -1,6 +1,7 @@
 //! Repairs a torn tail.
 
-use std::path::{Path, PathBuf};
+use std::io;
+use std::path::Path;
 
 use tracing::warn;
 
@@ -8,8 +9,13 @@ use crate::decode::is_zero;
 use crate::disk::Disk;
 use crate::error::{At as _, DiskError};
 use crate::read::Scan;
-use crate::segment::Segment;
+use crate::segment::{self, Segment, SegmentName};
 use crate::{Options, Repair};
+
+/// The end of the name of a segment's copy from before a repair.
+const COPY: &str = ".broken";
+/// Only the newest copies are kept. Each can be as large as a segment.
+const MAX_COPIES: usize = 4;
 
 /// Makes the last segment end after its last complete record. The rest holds zeros up to the full
 /// segment length, so that old bytes are never read as a record. If bytes are removed, the original content
@@ -54,7 +60,7 @@ fn repair(
     let stale = rest.len() - trailing_zeros(rest);
     let mut repaired = None;
     if stale > 0 || !scan.lost_words.is_empty() {
-        keep_copy(disk, dir, &path, bytes)?;
+        keep_copy(disk, dir, last.name, bytes)?;
         for word in &scan.lost_words {
             last.file.write_at(&word.bytes, word.offset).at(&path)?;
         }
@@ -77,16 +83,32 @@ fn repair(
     Ok(repaired)
 }
 
-fn keep_copy(disk: &dyn Disk, dir: &Path, path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    let mut copy = path.as_os_str().to_owned();
-    copy.push(".broken");
-    let copy = PathBuf::from(copy);
-    let file = disk.create(&copy).at(&copy)?;
-    let used = bytes.len() - trailing_zeros(bytes);
-    file.write_at(&bytes[..used], 0).at(&copy)?;
-    file.set_len(bytes.len() as u64).at(&copy)?;
-    file.sync_data().at(&copy)?;
+/// Writes `bytes` to `<name>.broken`. An earlier copy of this segment becomes `<name>.1.broken`.
+fn keep_copy(disk: &dyn Disk, dir: &Path, name: SegmentName, bytes: &[u8]) -> Result<(), DiskError> {
+    let (copy, earlier) = (dir.join(format!("{name}{COPY}")), dir.join(format!("{name}.1{COPY}")));
+    match disk.rename(&copy, &earlier) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+        renamed => renamed.at(&copy)?,
+    }
+    remove_old_copies(disk, dir)?;
+    // An incomplete copy would keep the last blocks of a full disk.
+    write_copy(disk, &copy, bytes).inspect_err(|_| drop(disk.remove_file(&copy))).at(&copy)?;
     disk.sync_dir(dir).at(dir)
+}
+
+/// Makes room for one more copy.
+fn remove_old_copies(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
+    let mut copies = disk.list(dir).at(dir)?;
+    copies.retain(|name| name.ends_with(COPY));
+    copies.sort_unstable();
+    copies.iter().rev().skip(MAX_COPIES - 1).try_for_each(|name| segment::remove(disk, &dir.join(name)))
+}
+
+fn write_copy(disk: &dyn Disk, copy: &Path, bytes: &[u8]) -> io::Result<()> {
+    let file = disk.create(copy)?;
+    file.write_at(&bytes[..bytes.len() - trailing_zeros(bytes)], 0)?;
+    file.set_len(bytes.len() as u64)?;
+    file.sync_data().map(drop)
 }
 
 fn trailing_zeros(bytes: &[u8]) -> usize {

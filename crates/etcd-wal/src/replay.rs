@@ -4,6 +4,7 @@ use etcd_proto::raftpb::{Entry, HardState};
 use etcd_proto::walpb;
 
 use crate::cursor::{Cursor, Effect};
+use crate::marker::Markers;
 use crate::{Corruption, Metadata, Record};
 
 /// Collects records in order.
@@ -20,6 +21,7 @@ pub(crate) struct Replay {
     entries: Vec<Entry>,
     /// Indexes of all committed marks.
     marks: Vec<u64>,
+    has_markers: bool,
 }
 
 /// The content of the log after all records.
@@ -44,6 +46,7 @@ impl Replay {
             waiting: Vec::new(),
             entries: Vec::new(),
             marks: Vec::new(),
+            has_markers: false,
         }
     }
 
@@ -61,9 +64,20 @@ impl Replay {
         }
     }
 
-    /// Returns the highest index that the records cover; see [`Cursor::reach`].
+    /// Notes the sync markers of a segment.
+    pub(crate) fn markers(&mut self, markers: Markers) {
+        self.has_markers |= markers.exist();
+    }
+
+    /// Returns the highest index that the records cover, by an entry or by any mark.
     pub(crate) fn reach(&self) -> u64 {
-        self.cursor.reach()
+        self.waiting.iter().map(|mark| mark.index).fold(self.cursor.reach(), u64::max)
+    }
+
+    /// Returns whether the storage can be ahead of this log, although the log has lost nothing. Versions without sync
+    /// markers installed a received snapshot before they wrote its mark, but after a hard state.
+    pub(crate) fn may_be_behind(&self) -> bool {
+        !self.has_markers && self.cursor.state.term > 0
     }
 
     /// Returns the collected content. Returns `None` if earlier segments have to be read too: there is no

@@ -56,13 +56,23 @@ pub(crate) fn list(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<SegmentName>> 
 
 /// Removes unfinished segments that a killed process left in `dir`. Go's etcd uses a second name for them.
 pub(crate) fn remove_temporary(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
-    for path in [TEMPORARY, "1.tmp"].map(|name| dir.join(name)) {
-        match disk.remove_file(&path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error).at(&path)?,
-            _ => {}
-        }
+    [TEMPORARY, "1.tmp"].into_iter().try_for_each(|name| remove(disk, &dir.join(name)))
+}
+
+/// Removes a file, unless it is gone already.
+pub(crate) fn remove(disk: &dyn Disk, path: &Path) -> Result<(), DiskError> {
+    match disk.remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed.at(path),
     }
-    Ok(())
+}
+
+/// Returns the position of the segment from which the log must be read to find all entries after `index`.
+pub(crate) fn position_of(
+    mut names: impl DoubleEndedIterator<Item = SegmentName> + ExactSizeIterator,
+    index: u64,
+) -> usize {
+    names.rposition(|name| name.index <= index).unwrap_or(0)
 }
 
 fn parse_hex(digits: &str) -> Option<u64> {

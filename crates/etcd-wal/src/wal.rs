@@ -13,6 +13,7 @@ use crate::disk::Disk;
 use crate::encode::{Encoder, FRAME_OVERHEAD};
 use crate::error::DiskError;
 use crate::fill::Fill;
+use crate::inventory::Inventory;
 use crate::segment::Segment;
 use crate::{AppendError, Corruption, CreateError, Metadata, OpenError, Options, Recovered, create, open};
 
@@ -21,6 +22,8 @@ use crate::{AppendError, Corruption, CreateError, Metadata, OpenError, Options, 
 /// It has one writer. All methods block on disk I/O. The segments are locked while the log is open.
 #[derive(Debug)]
 pub struct Wal {
+    /// It is dropped first, so that a scrubber ends before the locks are released.
+    pub(crate) inventory: Arc<Inventory>,
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) dir: PathBuf,
     pub(crate) options: Options,
@@ -42,7 +45,17 @@ pub struct Wal {
     pub(crate) dirty: bool,
     /// End of the synced records in the last segment.
     pub(crate) synced: u64,
+    /// Whether the next write begins with a sync marker.
+    pub(crate) needs_marker: bool,
     poisoned: bool,
+}
+
+/// The synced end of the last segment, where a writer continues.
+pub(crate) struct End {
+    pub(crate) offset: u64,
+    pub(crate) encoder: Encoder,
+    pub(crate) cursor: Cursor,
+    pub(crate) needs_marker: bool,
 }
 
 /// One round of Raft output: its entries, then its hard state.
@@ -92,11 +105,12 @@ impl Wal {
     /// at most `at_or_before`. This is the index that the storage durably holds, or `u64::MAX` to use the
     /// newest mark.
     ///
-    /// Repairs a torn tail; see the crate documentation. The log must be synced before a received snapshot
-    /// replaces the storage: a tail that is torn before `at_or_before` counts as damage.
+    /// Repairs a torn tail, see the crate documentation, and syncs what it returns. A log that ends before `at_or_before`
+    /// is corrupt. So the mark of a received snapshot must be saved before that snapshot replaces the storage.
     ///
     /// # Errors
-    /// `NotFound`, `Locked`, `Damaged`, `MissingSegment`, `NoMark` or `TooLarge`; otherwise an I/O error.
+    /// `NotFound`, `Locked`, `NoMark` or [corruption](OpenError::is_corruption), which change no file; otherwise an I/O
+    /// error.
     pub fn open(
         disk: Arc<dyn Disk>,
         dir: &Path,
@@ -142,7 +156,8 @@ impl Wal {
     /// Writes a snapshot mark and syncs. The storage durably holds all entries up to `mark.index`; `mark`
     /// also has the Raft configuration at that index.
     ///
-    /// A mark beyond the last entry stands for a received snapshot: the log continues after it.
+    /// A mark beyond the commit index stands for a received snapshot, which the storage is about to install. Once a hard
+    /// state commits the mark, the log continues after it.
     ///
     /// # Errors
     /// `Invalid` if the configuration is missing or the mark contradicts the log. Any other error poisons the
@@ -205,12 +220,13 @@ impl Wal {
         options: Options,
         metadata: Metadata,
         segments: Vec<Segment>,
-        offset: u64,
-        encoder: Encoder,
-        cursor: Cursor,
+        inventory: Inventory,
+        End { offset, encoder, cursor, needs_marker }: End,
         marks: Vec<u64>,
     ) -> Self {
+        inventory.extend_to(offset);
         Self {
+            inventory: Arc::new(inventory),
             disk,
             dir: dir.to_path_buf(),
             options,
@@ -225,6 +241,7 @@ impl Wal {
             fill: Fill::default(),
             dirty: false,
             synced: offset,
+            needs_marker: needs_marker && !options.no_sync,
             poisoned: false,
         }
     }

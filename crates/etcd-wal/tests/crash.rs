@@ -42,6 +42,18 @@ impl Model {
     }
 }
 
+/// Returns the data of an entry. Most of them could mislead a reader.
+fn data(index: u64, size: usize) -> Vec<u8> {
+    match index % 5 {
+        // It looks like a lost sector.
+        0 => vec![0; size],
+        // The loss of its sector looks like a flipped bit.
+        1 => (0..size).map(|at| u8::from(at == size / 2)).collect(),
+        2 => like_markers(size),
+        _ => vec![index as u8; size],
+    }
+}
+
 /// Makes a call. Records all attempted states in the model, and the durable one after success.
 fn make(wal: &mut Wal, model: &mut Model, call: &Call) -> Result<(), AppendError> {
     let (mut entries, mut hard_state) = model.last();
@@ -56,9 +68,7 @@ fn make(wal: &mut Wal, model: &mut Model, call: &Call) -> Result<(), AppendError
             let mut appended = Vec::new();
             for &size in sizes {
                 let index = entries.len() as u64 + 1;
-                // Every third entry is zeros, which look like a lost sector.
-                let data = vec![if index.is_multiple_of(3) { 0 } else { index as u8 }; size];
-                entries.push(entry(term, index, &data));
+                entries.push(entry(term, index, &data(index, size)));
                 appended.push(entries[index as usize - 1].clone());
                 model.versions.push((entries.clone(), hard_state));
             }
@@ -86,7 +96,9 @@ fn make(wal: &mut Wal, model: &mut Model, call: &Call) -> Result<(), AppendError
 /// Reads the log back, compares it with the model, and resets the model to the recovered state.
 fn verify(disk: &SimDisk, model: &mut Model) -> Wal {
     let durable_commit = model.versions[model.durable].1.commit;
+    etcd_wal::verify(disk, dir(), durable_commit).unwrap();
     let (wal, recovered) = open(disk, durable_commit).unwrap_or_else(|error| panic!("{error} {error:?}"));
+    assert!(wal.scrubber().step(u64::MAX).unwrap().is_done);
     let start = recovered.mark.index as usize;
     assert!(start as u64 <= durable_commit);
     let found = (model.durable..model.versions.len()).rev().find(|&version| {
@@ -188,6 +200,7 @@ fn a_failed_write_or_sync_poisons_the_log() {
                 (_, error) => panic!("{fault:?} at {at}: {error:?}"),
             }
             assert!(wal.is_poisoned());
+            wal.scrubber().step(u64::MAX).unwrap();
             let operations = disk.operations();
             let next = entry(9, wal.last_index() + 1, b"x");
             assert!(matches!(wal.append(&[next], None, true), Err(AppendError::Poisoned)));

@@ -235,7 +235,11 @@ fn dump_reads_everything_and_changes_nothing() {
     let count =
         |wanted: fn(&Record) -> bool| records.iter().filter(|(_, located)| wanted(&located.record)).count();
     assert_eq!(count(|record| matches!(record, Record::Metadata(_))), files.len());
-    assert_eq!(count(|record| matches!(record, Record::Crc(_))), files.len());
+    assert_eq!(
+        count(|record| matches!(record, Record::Crc(_))),
+        files.len() + 1 + 29,
+        "one more for each write"
+    );
     assert_eq!(count(|record| matches!(record, Record::Entry(_))), 27);
     assert_eq!(count(|record| matches!(record, Record::Mark(_))), 4);
 

@@ -50,3 +50,15 @@ pub fn mark(index: u64, term: u64) -> walpb::Snapshot {
     let conf_state = (index > 0).then(|| ConfState { voters: vec![1, 2, 3], ..ConfState::default() });
     walpb::Snapshot { index, term, conf_state }
 }
+
+/// Returns data that contains the bytes of a sync marker, at each alignment if it is long enough.
+pub fn like_markers(size: usize) -> Vec<u8> {
+    let marker = [4, 0, 0, 0, 0, 0, 0, 0x84, 0x08, 0x04, 0x10, 0x01, 0, 0, 0, 0];
+    marker.into_iter().chain([0xff]).cycle().take(size).collect()
+}
+
+/// Returns the names and contents of all files of the log.
+pub fn files(disk: &SimDisk) -> Vec<(String, Vec<u8>)> {
+    let with_content = |name: String| (name.clone(), disk.read(&dir().join(name)).unwrap());
+    disk.list(dir()).unwrap().into_iter().map(with_content).collect()
+}
