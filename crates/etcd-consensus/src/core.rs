@@ -13,6 +13,7 @@ use announce::Announced;
 use applied::AppliedConf;
 use held_change::HeldChange;
 use lost_leader::EarlyElections;
+use lost_log::{Acknowledged, LostLog};
 use options::CoreOptions;
 use output::{Leadership, Role};
 use read_requests::ReadRequests;
@@ -29,6 +30,7 @@ mod applied;
 mod held_change;
 pub(crate) mod idle;
 mod lost_leader;
+pub(crate) mod lost_log;
 mod membership;
 pub(crate) mod options;
 pub(crate) mod output;
@@ -111,6 +113,8 @@ pub struct Core {
     delivered: Vec<Delivered>,
     held_change: Option<HeldChange>,
     contacts: Contacts,
+    acknowledged: Acknowledged,
+    lost_log: Option<LostLog>,
 }
 
 impl std::fmt::Debug for Core {
@@ -142,6 +146,8 @@ impl Core {
             timeout: timeouts.draw(),
             drawn_for: (raw.raft.term, raw.raft.state),
             leadership: Leadership { term: raw.raft.term, ..Leadership::default() },
+            acknowledged: Acknowledged::new(raw.raft.term),
+            lost_log: None,
             timeouts,
             raw,
             options,
@@ -170,7 +176,7 @@ impl Core {
         Ok(core)
     }
 
-    /// Returns a snapshot mark if the state machine holds a snapshot that the log does not know. This mark,
+    /// Returns a snapshot mark if the state machine holds a snapshot that the log has not committed. This mark,
     /// and the hard state from [`Core::hard_state`], must be written to the log before anything else.
     pub fn restarts_at(&self) -> Option<&raftpb::SnapshotMetadata> {
         self.restarts_at.as_ref()
@@ -178,6 +184,9 @@ impl Core {
 
     /// Counts one tick.
     pub fn tick(&mut self) {
+        if self.lost_log.is_some() {
+            return;
+        }
         self.read_requests.tick();
         self.tick_transfer();
         self.tick_early_elections();
@@ -209,9 +218,18 @@ impl Core {
     /// Handles a message from another member.
     ///
     /// # Errors
-    /// If raft could not handle the message. The message is dropped, which Raft tolerates.
+    /// If raft could not handle the message. The message is dropped, which Raft tolerates. After
+    /// [`StepError::LogLost`], the member must stop.
     pub fn step(&mut self, mut message: raftpb::Message) -> Result<(), StepError> {
+        if let Some(lost) = self.lost_log {
+            return Err(StepError::LogLost(lost));
+        }
         let kind = validate::check(self, &message)?;
+        match kind {
+            raftpb::MessageType::MsgHeartbeat => message.commit = self.commit_of_heartbeat(&message)?,
+            raftpb::MessageType::MsgApp => self.check_unconfirmed(&message)?,
+            _ => {}
+        }
         self.record_contact(message.from);
         if self.ignores(kind, &message)? {
             return Ok(());

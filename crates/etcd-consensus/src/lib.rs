@@ -17,9 +17,10 @@
 //! - Entries are applied in order, once per start of the process, and only when they are committed *and*
 //!   durable on this member. After a restart, applying continues after the last entry that the state machine
 //!   holds durably.
-//! - A received snapshot is first installed durably, then recorded in the log with a snapshot mark, then
-//!   acknowledged. If the member stops in between, its state is ahead of its log at the next start, and the
-//!   log begins again at that index.
+//! - A received snapshot first gets a snapshot mark in the log. Then it is installed durably, the mark is committed, and the
+//!   snapshot is acknowledged. If the member stops after the installation, the next start commits the mark.
+//! - A member that learns from a heartbeat that it has lost acknowledged entries stops, and sends nothing more: see
+//!   [`LostLog`].
 //! - No message from a peer makes raft panic: see [`StepError`]. If a thread panics nevertheless, the
 //!   member stops with a reason.
 //! - The configuration that the state machine stores follows the entries it applies, even if raft has
@@ -87,6 +88,7 @@ mod logger;
 pub use barrier::{ReadBarrier, ReadPoll};
 pub use bootstrap::{Bootstrap, bootstrap};
 pub use core::idle::IdleState;
+pub use core::lost_log::LostLog;
 pub use core::options::CoreOptions;
 pub use core::output::{Leadership, Output, Persist, ReadState, Role};
 pub use core::recover::{LoadError, RecoveredLog};
@@ -97,7 +99,7 @@ pub use core::{ConfChangeError, Core, ProposeError, ReadIndexError, TransferErro
 pub use driver::control::Progress;
 pub use driver::handle::{Raft, SubmitError, TransferLeaderError};
 pub use driver::log::{Appended, Log, Round};
-pub use driver::machine::{ApplyConfError, ApplyContext, StateMachine, Stop};
+pub use driver::machine::{ApplyConfError, ApplyContext, StateMachine, Stop, StopKind};
 pub use driver::metrics::{Counter, Metrics};
 pub use driver::options::Options;
 pub use driver::outbox::Outbox;

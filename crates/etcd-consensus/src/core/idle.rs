@@ -6,6 +6,7 @@ use raft::{Progress, StateRole};
 
 use super::Core;
 use super::announce::Announced;
+use super::lost_log::Acknowledged;
 use super::storage::Position;
 use super::successor::Contacts;
 use super::timeouts::Timeouts;
@@ -32,6 +33,7 @@ pub struct IdleState {
     timeouts: Timeouts,
     announced: Announced,
     contacts: Contacts,
+    acknowledged: Acknowledged,
     progress: BTreeMap<u64, Progress>,
     votes: BTreeMap<u64, bool>,
 }
@@ -73,6 +75,7 @@ impl Core {
             timeouts: self.timeouts.clone(),
             announced: self.announced.clone(),
             contacts: self.contacts.clone(),
+            acknowledged: self.acknowledged,
             progress: raft.prs().iter().map(|(id, progress)| (*id, progress.clone())).collect(),
             votes: raft.prs().votes().iter().map(|(id, vote)| (*id, *vote)).collect(),
         })

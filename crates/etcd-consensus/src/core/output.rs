@@ -26,10 +26,9 @@ pub struct Output {
 pub struct Persist {
     /// Number of the round, for [`Core::persisted`](crate::Core::persisted).
     pub round: u64,
-    /// A snapshot to install first, after all earlier rounds are durable: install it in the state machine
-    /// durably, then write a snapshot mark to the log, and only then the rest of this round. The order
-    /// matters: if the log ends in a torn write, and the state machine already holds that index, the log
-    /// counts as damaged.
+    /// A snapshot to install first, after all earlier rounds are durable: write its snapshot mark to the log, then
+    /// install it in the state machine durably, and only then write the rest of this round, which commits the mark. Write no
+    /// other hard state in between. The order matters: a log that is behind its state machine counts as corrupt.
     pub snapshot: Option<raftpb::SnapshotMetadata>,
     /// Entries to append to the log. They replace all entries from the first one's index on.
     pub entries: Vec<raftpb::Entry>,

@@ -52,6 +52,12 @@ pub enum LoadError {
         /// The last index of the log.
         last: u64,
     },
+    /// The state machine contradicts a committed entry, so it has another history.
+    #[error("the state machine at index {index} contradicts a committed entry of the log")]
+    Diverged {
+        /// The index that the state machine has applied.
+        index: u64,
+    },
     /// The configuration is invalid.
     #[error("the stored configuration contradicts itself")]
     ConfState,
@@ -78,7 +84,7 @@ pub(super) fn load(recovered: RecoveredLog) -> Result<(LogStore, bool), LoadErro
     let mut store =
         LogStore { base: mark, conf_state: conf::state_to_raft(conf_state), ..LogStore::default() };
     store.append(entries.into_iter().map(entry::to_raft).collect());
-    let restart = must_restart(&store, applied)?;
+    let restart = must_restart(&store, applied, hard_state.commit)?;
     if restart {
         store.reset(applied);
     }
@@ -108,11 +114,16 @@ fn in_order(mark: Position, entries: &[raftpb::Entry]) -> usize {
     entries.iter().take_while(rises).count()
 }
 
-/// Returns whether the state machine holds a snapshot that the log does not know: the member stopped after
-/// installing it, and before writing its mark to the log.
-fn must_restart(store: &LogStore, applied: Position) -> Result<bool, LoadError> {
+/// Returns whether the state machine holds a snapshot that the log has not committed: the member stopped right after
+/// installing it, or has fetched it while it was stopped.
+///
+/// No entry of the log is needed then. The snapshot covers the entries up to its index. The later ones follow an entry
+/// that contradicts the snapshot, so they can never be committed.
+fn must_restart(store: &LogStore, applied: Position, commit: u64) -> Result<bool, LoadError> {
     match store.term_of(applied.index) {
-        Some(term) => Ok(applied.term != 0 && applied.term != term),
+        Some(term) if applied.term == 0 || applied.term == term => Ok(false),
+        Some(_) if applied.index <= commit => Err(LoadError::Diverged { index: applied.index }),
+        Some(_) => Ok(true),
         None if applied.term == 0 => {
             Err(LoadError::Ahead { applied: applied.index, last: store.last().index })
         }
@@ -127,7 +138,8 @@ fn usable_hard_state(store: &LogStore, stored: raftpb::HardState) -> HardState {
     let mut state = HardState { term: stored.term, vote: stored.vote, ..HardState::default() };
     state.commit = stored.commit.max(store.applied).clamp(store.base.index, last.index);
     if state.term < last.term {
-        // The hard state that was written after the entries is lost. No vote of that term was sent.
+        // The hard state that was written after the entries is lost, or the term is that of a snapshot. No vote of that
+        // term was sent.
         state.term = last.term;
         state.vote = 0;
     }

@@ -12,6 +12,9 @@ use crate::convert::{entry, message};
 impl Core {
     /// Returns the next work to do, or `None` if there is none until the next input.
     pub fn take_output(&mut self) -> Option<Output> {
+        if self.lost_log.is_some() {
+            return None;
+        }
         self.propose_held_change();
         self.begin_heartbeat_round();
         self.announce_early();
@@ -28,6 +31,7 @@ impl Core {
         let mut messages = outgoing(ready.take_messages(), &mut output.snapshots);
         self.note_announced(&messages);
         let mut after = outgoing(ready.take_persisted_messages(), &mut output.snapshots);
+        self.acknowledged.note(&after);
         messages.extend(after.extract_if(.., |message| is_request_of_client(message)));
         let persist = self.prepare_persist(&mut ready, after);
         let round = ready.number();

@@ -14,6 +14,7 @@ mod held_change;
 mod hostile;
 mod idle;
 mod lost_leader;
+mod lost_log;
 mod noise;
 mod reads;
 mod replication;

@@ -5,6 +5,7 @@ use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb::{self, MessageType};
 
 use super::Core;
+use super::lost_log::LostLog;
 use crate::convert::conf;
 
 /// Maximum index and term. No correct member reaches it, and it leaves room for additions.
@@ -40,7 +41,10 @@ pub enum StepError {
         /// The error.
         what: &'static str,
     },
-    /// The message assumes that this member has entries that it does not have: a log was lost.
+    /// A heartbeat has proven that this member has lost entries. It must stop.
+    #[error(transparent)]
+    LogLost(LostLog),
+    /// A follower acknowledges entries that this leader does not have. This does not show which member is at fault.
     #[error("index {index} is past the end of the log at {last}")]
     PastEnd {
         /// The index in the message.
@@ -55,7 +59,7 @@ pub enum StepError {
         index: u64,
     },
     /// The sender is not in the configuration.
-    #[error("response from member {from:x}, which is not part of the configuration")]
+    #[error("message from member {from:x}, which is not part of the configuration")]
     UnknownPeer {
         /// The sender.
         from: u64,
@@ -95,7 +99,6 @@ pub(super) fn check(core: &Core, message: &raftpb::Message) -> Result<MessageTyp
     let verdict = match kind {
         MessageType::MsgApp => check_append(core, message),
         MessageType::MsgSnap => check_snapshot(message),
-        MessageType::MsgHeartbeat => check_heartbeat(core, message),
         MessageType::MsgAppResp => check_append_response(core, message),
         _ => Ok(()),
     };
@@ -186,14 +189,6 @@ fn check_snapshot(message: &raftpb::Message) -> Result<(), StepError> {
     }
     if !metadata.conf_state.as_ref().is_some_and(conf::is_valid_state) {
         return malformed("the configuration");
-    }
-    Ok(())
-}
-
-fn check_heartbeat(core: &Core, message: &raftpb::Message) -> Result<(), StepError> {
-    let last = core.last_index();
-    if message.term >= core.term() && message.commit > last {
-        return Err(StepError::PastEnd { index: message.commit, last });
     }
     Ok(())
 }

@@ -11,6 +11,7 @@ use etcd_proto::raftpb;
 use tokio::sync::{oneshot, watch};
 
 use super::control::{Control, Inbound, Progress, Proposal, ProposalKind};
+use super::machine::Stop;
 use super::metrics::Metrics;
 use super::queue::Sender;
 use super::shared::Shared;
@@ -237,9 +238,9 @@ impl Raft {
         self.inner.shared.since_leader()
     }
 
-    /// Returns a channel that changes to `Some(reason)` if the member had to stop: the disk failed, or the
-    /// state machine.
-    pub fn stopped(&self) -> watch::Receiver<Option<Arc<str>>> {
+    /// Returns a channel that changes to `Some(reason)` if the member had to stop: the disk or the state machine has
+    /// failed, or the log is lost.
+    pub fn stopped(&self) -> watch::Receiver<Option<Stop>> {
         self.inner.shared.stopped()
     }
 

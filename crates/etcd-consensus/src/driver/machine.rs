@@ -58,12 +58,28 @@ pub trait StateMachine: Send + 'static {
 pub struct Stop {
     /// The text for the operator.
     pub reason: String,
+    /// What must happen before the member starts again.
+    pub kind: StopKind,
+}
+
+/// The failures that need different remedies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopKind {
+    /// The disk of the log is full. Nothing that was acknowledged is lost; the member can start again when there is space.
+    DiskFull,
+    /// The member has lost acknowledged entries, and must not start again under its id. See [`LostLog`](crate::LostLog).
+    LogLost {
+        /// The member whose heartbeat has proven it.
+        leader: u64,
+    },
+    /// Any other failure.
+    Other,
 }
 
 impl Stop {
-    /// Creates a reason from a text of one line.
+    /// Creates a reason of the kind [`StopKind::Other`] from a text of one line.
     pub fn new(reason: impl Into<String>) -> Self {
-        Self { reason: reason.into() }
+        Self { reason: reason.into(), kind: StopKind::Other }
     }
 }
 

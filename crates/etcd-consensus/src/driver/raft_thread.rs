@@ -98,7 +98,8 @@ impl<S: 'static> Handler for RaftThread<S> {
     }
 
     fn finish(&mut self) {
-        if self.shared.stopped().borrow().is_none() {
+        // The hard state would commit a snapshot that may not be installed.
+        if !self.shared.has_failed() && self.installing.is_none() {
             let hard_state = self.core.durable_hard_state();
             let _ = self.send_to_wal(wal_thread::Job::Finish { hard_state });
         }

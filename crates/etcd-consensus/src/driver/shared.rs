@@ -1,6 +1,5 @@
 //! State that the threads and the handle share: counters, wake-ups, and the end of the member.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering, fence};
 use std::time::{Duration, Instant};
 
@@ -9,6 +8,7 @@ use tracing::error;
 
 use super::event_loop::{EventLoop, Panic};
 use super::latencies::Latencies;
+use super::machine::Stop;
 use super::metrics::Metrics;
 use crate::Leadership;
 
@@ -48,7 +48,7 @@ pub(crate) struct Shared {
     pub(crate) metrics: Metrics,
     pub(crate) commit_latencies: Latencies,
     stopping: AtomicBool,
-    stopped: watch::Sender<Option<Arc<str>>>,
+    stopped: watch::Sender<Option<Stop>>,
     event_loop: EventLoop,
 }
 
@@ -196,10 +196,10 @@ impl Shared {
     }
 
     /// Stops the member because of a failure. Only the first reason is kept, and none after [`Shared::stop`].
-    pub(crate) fn fail(&self, reason: &str) {
+    pub(crate) fn fail(&self, stop: Stop) {
         if !self.stopping.swap(true, Ordering::AcqRel) {
-            error!(reason, "consensus stops");
-            self.stopped.send_replace(Some(reason.into()));
+            error!(reason = stop.reason, "consensus stops");
+            self.stopped.send_replace(Some(stop));
         }
         self.wake();
     }
@@ -208,14 +208,18 @@ impl Shared {
     pub(crate) fn fail_after(&self, place: &str, panic: Panic) {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no message");
-        self.fail(&format!("{place} panicked: {text}"));
+        self.fail(Stop::new(format!("{place} panicked: {text}")));
     }
 
     pub(crate) fn is_stopping(&self) -> bool {
         self.stopping.load(Ordering::Acquire)
     }
 
-    pub(crate) fn stopped(&self) -> watch::Receiver<Option<Arc<str>>> {
+    pub(crate) fn has_failed(&self) -> bool {
+        self.is_stopping() && self.stopped.borrow().is_some()
+    }
+
+    pub(crate) fn stopped(&self) -> watch::Receiver<Option<Stop>> {
         self.stopped.subscribe()
     }
 }

@@ -55,6 +55,13 @@ pub enum StartError {
     },
 }
 
+impl StartError {
+    /// Returns whether the disk of the log is full.
+    pub fn is_disk_full(&self) -> bool {
+        matches!(self, Self::Log { source } if source.is_disk_full())
+    }
+}
+
 /// Starts a member with the recovered data: [`prepare`] and [`Prepared::start`] in one step, for an outbox that
 /// does not need the handle.
 ///
@@ -187,7 +194,7 @@ impl Prepared {
     }
 }
 
-/// Writes the mark of an installed snapshot that the log does not know.
+/// Commits the mark of an installed snapshot. The mark is written again, because the log of an earlier version may lack it.
 fn restart_log(core: &Core, log: &mut impl Log) -> Result<(), AppendError> {
     let Some(mark) = core.restarts_at() else { return Ok(()) };
     log.save_mark(mark)?;
@@ -203,8 +210,11 @@ where
     let place = format!("the {name} thread");
     let body = move || match catch_unwind(AssertUnwindSafe(run)) {
         Ok(Ok(())) => {}
-        Ok(Err(stop)) => shared.fail(&stop.reason),
+        Ok(Err(stop)) => shared.fail(stop),
         Err(panic) => shared.fail_after(&place, panic),
     };
     thread::Builder::new().name(name.to_owned()).spawn(body)
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,5 +1,6 @@
 //! Members in one process with real threads, logs in memory, and a network of handles.
 
+mod failures;
 mod priority;
 
 use std::collections::BTreeMap;
@@ -122,13 +123,13 @@ impl StateMachine for Machine {
 pub(super) struct NoLog {
     pub(super) syncs: Arc<AtomicU64>,
     pub(super) marks: Arc<Mutex<Vec<u64>>>,
-    fail: bool,
+    failure: Option<fn() -> AppendError>,
 }
 
 impl Log for NoLog {
     fn append(&mut self, _: &[Round<'_>], sync: bool) -> Result<Appended, AppendError> {
-        if self.fail {
-            return Err(AppendError::Poisoned);
+        if let Some(failure) = self.failure {
+            return Err(failure());
         }
         self.syncs.fetch_add(u64::from(sync), Ordering::Relaxed);
         Ok(Appended { sync: sync.then_some(Duration::ZERO), ..Appended::default() })
@@ -384,13 +385,13 @@ async fn callers_do_not_wait_for_a_stopped_member() {
 #[tokio::test]
 async fn a_broken_log_stops_the_member() {
     let mut cluster = Cluster::new(0);
-    cluster.start(1, 1, NoLog { fail: true, ..NoLog::default() });
+    cluster.start(1, 1, NoLog { failure: Some(|| AppendError::Poisoned), ..NoLog::default() });
     let raft = cluster.member(1);
     let mut stopped = raft.stopped();
     stopped.wait_for(Option::is_some).await.unwrap();
     assert_eq!(
-        stopped.borrow().as_deref(),
-        Some("could not write the log: an earlier write to the write-ahead log failed")
+        *stopped.borrow(),
+        Some(Stop::new("could not write the log: an earlier write to the write-ahead log failed"))
     );
     until("the end", || raft.propose(payload(0)) == Err(SubmitError::Stopped));
     assert_eq!(raft.read_index().await, Err(SubmitError::Stopped));
@@ -405,7 +406,7 @@ async fn a_failing_state_machine_stops_the_member() {
     raft.propose(Bytes::from_static(b"poison")).unwrap();
     let mut stopped = raft.stopped();
     stopped.wait_for(Option::is_some).await.unwrap();
-    assert_eq!(stopped.borrow().as_deref(), Some("told to fail"));
+    assert_eq!(*stopped.borrow(), Some(Stop::new("told to fail")));
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use tracing::{info, warn};
 
 use super::apply_thread;
 use super::log::{Log, Round};
-use super::machine::Stop;
+use super::machine::{Stop, StopKind};
 use super::outbox::Outbox;
 use super::shared::Shared;
 use crate::Persist;
@@ -19,14 +19,15 @@ use crate::Persist;
 /// Work for the log.
 #[derive(Debug)]
 pub(crate) enum Job {
-    /// Write a round. If it had a snapshot, a mark for it was sent before.
+    /// Write a round. If it had a snapshot, that is installed.
     Round(Persist),
-    /// Write a hard state and a snapshot mark. The hard state must cover the mark; for a received snapshot it
-    /// comes with the next round instead.
-    Mark { hard_state: Option<raftpb::HardState>, mark: raftpb::SnapshotMetadata },
-    /// Let the state machine install a snapshot, after all earlier rounds are durable: a log that ends in a
-    /// torn write must not be behind the storage.
+    /// Write a hard state, and a snapshot mark that it commits.
+    Mark { hard_state: raftpb::HardState, mark: raftpb::SnapshotMetadata },
+    /// Write the mark of a received snapshot, and then let the state machine install it. A log that is behind the storage
+    /// counts as corrupt.
     Install(raftpb::SnapshotMetadata),
+    /// The round before has committed the received snapshot at `index`. Remove the segments that it replaces.
+    Installed { index: u64 },
     /// Write the final hard state before the member stops.
     Finish { hard_state: raftpb::HardState },
 }
@@ -47,25 +48,34 @@ impl<L: Log, S: 'static> WalThread<L, S> {
             let mut rounds = Vec::new();
             let mut next = Some(first);
             while let Some(job) = next {
-                match job {
-                    Job::Round(persist) => rounds.push(persist),
-                    Job::Mark { hard_state, mark } => {
-                        self.write(std::mem::take(&mut rounds))?;
-                        self.mark(hard_state.as_ref(), &mark)?;
-                    }
-                    Job::Install(snapshot) => {
-                        self.write(std::mem::take(&mut rounds))?;
-                        // If the channel is closed, the state machine has stopped and reported its reason.
-                        let _ = self.apply.send(apply_thread::Job::Install(snapshot));
-                    }
-                    Job::Finish { hard_state } => {
-                        self.write(std::mem::take(&mut rounds))?;
-                        self.append(&[Round { entries: &[], hard_state: Some(&hard_state) }], true)?;
-                    }
-                }
+                self.handle(job, &mut rounds)?;
                 next = self.jobs.try_recv().ok();
             }
             self.write(rounds)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a round to `rounds`. Any other job must follow them, so it writes them first.
+    fn handle(&mut self, job: Job, rounds: &mut Vec<Persist>) -> Result<(), Stop> {
+        if !matches!(job, Job::Round(_)) {
+            self.write(std::mem::take(rounds))?;
+        }
+        match job {
+            Job::Round(persist) => rounds.push(persist),
+            Job::Mark { hard_state, mark } => {
+                self.append(&[Round { entries: &[], hard_state: Some(&hard_state) }], false)?;
+                self.mark(&mark)?;
+                self.release_to(mark.index);
+            }
+            Job::Install(snapshot) => self.install(snapshot)?,
+            Job::Installed { index } => {
+                self.release_to(index);
+                reach(Failpoint::RaftAfterWALRelease);
+            }
+            Job::Finish { hard_state } => {
+                self.append(&[Round { entries: &[], hard_state: Some(&hard_state) }], true)?;
+            }
         }
         Ok(())
     }
@@ -84,27 +94,24 @@ impl<L: Log, S: 'static> WalThread<L, S> {
         // durable.
         self.shared.report_persisted(newest);
         let messages: Vec<_> = rounds.into_iter().flat_map(|persist| persist.messages_after).collect();
-        if !messages.is_empty() {
+        // A vote may have waited here while the member learned that its log is lost.
+        if !messages.is_empty() && !self.shared.has_failed() {
             reach(Failpoint::RaftBeforeFollowerSend);
             self.outbox.send(messages);
         }
         Ok(())
     }
 
-    fn mark(
-        &mut self,
-        hard_state: Option<&raftpb::HardState>,
-        mark: &raftpb::SnapshotMetadata,
-    ) -> Result<(), Stop> {
-        let reach_if_received = |place| {
-            if hard_state.is_none() {
-                reach(place)
-            }
-        };
-        if hard_state.is_some() {
-            self.append(&[Round { entries: &[], hard_state }], false)?;
-        }
-        reach_if_received(Failpoint::RaftBeforeSaveSnap);
+    fn install(&mut self, snapshot: raftpb::SnapshotMetadata) -> Result<(), Stop> {
+        reach(Failpoint::RaftBeforeSaveSnap);
+        self.mark(&snapshot)?;
+        reach(Failpoint::RaftAfterSaveSnap);
+        // If the channel is closed, the state machine has stopped and reported its reason.
+        let _ = self.apply.send(apply_thread::Job::Install(snapshot));
+        Ok(())
+    }
+
+    fn mark(&mut self, mark: &raftpb::SnapshotMetadata) -> Result<(), Stop> {
         reach(Failpoint::RaftBeforeWALSaveSnaphot);
         let started = Instant::now();
         let saved = self.log.save_mark(mark).map_err(|error| stop(&error))?;
@@ -112,13 +119,14 @@ impl<L: Log, S: 'static> WalThread<L, S> {
         if let Some(took) = saved.sync {
             self.shared.metrics.mark_fsync.observe(took);
         }
-        reach_if_received(Failpoint::RaftAfterSaveSnap);
         info!(snapshot_index = mark.index, snapshot_term = mark.term, "saved snapshot to disk");
-        if let Err(error) = self.log.release_to(mark.index) {
-            warn!(index = mark.index, %error, "could not release the log");
-        }
-        reach_if_received(Failpoint::RaftAfterWALRelease);
         Ok(())
+    }
+
+    fn release_to(&mut self, index: u64) {
+        if let Err(error) = self.log.release_to(index) {
+            warn!(index, %error, "could not release the log");
+        }
     }
 
     fn append(&mut self, rounds: &[Round<'_>], sync: bool) -> Result<(), Stop> {
@@ -144,7 +152,7 @@ fn stop(error: &AppendError) -> Stop {
         reason.push_str(&format!(": {cause}"));
         source = cause.source();
     }
-    Stop::new(reason)
+    Stop { reason, kind: if error.is_disk_full() { StopKind::DiskFull } else { StopKind::Other } }
 }
 
 #[cfg(test)]

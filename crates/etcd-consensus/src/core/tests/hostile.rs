@@ -120,10 +120,8 @@ fn invalid_configurations_are_refused() {
 }
 
 #[test]
-fn a_lost_log_and_a_diverged_log_are_reported() {
+fn a_diverged_log_is_reported() {
     let mut core = follower();
-    let beat = raftpb::Message { commit: 40, ..message(MessageType::MsgHeartbeat, 1, 2, 2) };
-    assert_eq!(core.step(beat), Err(StepError::PastEnd { index: 40, last: 4 }));
     let mut append = message(MessageType::MsgApp, 1, 2, 3);
     (append.index, append.log_term, append.entries) = (1, 1, vec![entry(2, 3)]);
     assert_eq!(core.step(append), Err(StepError::ConflictsWithCommitted { index: 2 }));

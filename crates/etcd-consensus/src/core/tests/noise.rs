@@ -56,6 +56,8 @@ fn random_messages_never_panic() {
             let status = node.core.status();
             let message = noise.message(status.leadership.term, status.last_index);
             taken += u32::from(node.core.step(message).is_ok());
+            // Most random heartbeats would end the run.
+            node.core.lost_log = None;
             led += u32::from(node.core.is_leader());
             highest = highest.max(status.applied);
             match noise.below(12) {

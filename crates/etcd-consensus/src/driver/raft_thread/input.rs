@@ -9,6 +9,7 @@ use tracing::debug;
 use super::super::control::{AnyConfChange, Control, Inbound, Progress};
 use super::super::wal_thread;
 use super::{MAX_TAKEN, RaftThread};
+use crate::{StepError, Stop, StopKind};
 
 impl<S: 'static> RaftThread<S> {
     pub(super) fn take_inbound(&self) -> Vec<Inbound> {
@@ -34,9 +35,16 @@ impl<S: 'static> RaftThread<S> {
 
     pub(super) fn step_message(&mut self, message: raftpb::Message) {
         let from = message.from;
-        if let Err(error) = self.core.step(message) {
-            self.shared.metrics.messages_refused.add(1);
-            debug!(peer_id = %format_args!("{from:x}"), %error, "refused a raft message");
+        match self.core.step(message) {
+            Ok(()) => {}
+            Err(StepError::LogLost(lost)) => {
+                self.shared
+                    .fail(Stop { reason: lost.to_string(), kind: StopKind::LogLost { leader: lost.leader } });
+            }
+            Err(error) => {
+                self.shared.metrics.messages_refused.add(1);
+                debug!(peer_id = %format_args!("{from:x}"), %error, "refused a raft message");
+            }
         }
     }
 
@@ -68,13 +76,15 @@ impl<S: 'static> RaftThread<S> {
                 let _ = reply.send(outcome);
             }
             Control::Installed => self.installed(),
+            // Its hard state would commit the snapshot before it is installed. The snapshot has a newer mark anyway.
+            Control::Checkpoint(_) if self.installing.is_some() => {}
             Control::Checkpoint(mark) => {
                 // The additional marks after large entries must not make a slow follower need a snapshot sooner.
                 if mark.index >= self.compacted_at.saturating_add(self.options.snapshot_count) {
                     self.compacted_at = mark.index;
                     self.core.compact(mark.index.saturating_sub(self.options.catch_up_entries));
                 }
-                let hard_state = Some(self.core.durable_hard_state());
+                let hard_state = self.core.durable_hard_state();
                 let _ = self.send_to_wal(wal_thread::Job::Mark { hard_state, mark });
             }
             Control::SnapshotReport { id, delivered } => self.core.report_snapshot(id, delivered),

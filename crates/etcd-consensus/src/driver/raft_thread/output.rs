@@ -72,13 +72,14 @@ impl<S: 'static> RaftThread<S> {
         let _ = self.send_to_wal(wal_thread::Job::Round(persist));
     }
 
-    /// Writes the mark of a snapshot that the state machine has installed durably.
+    /// Commits the mark of a snapshot that the state machine has installed durably.
     pub(super) fn installed(&mut self) {
         let Some(mut persist) = self.installing.take() else { return };
-        if let Some(mark) = persist.snapshot.take() {
-            let _ = self.send_to_wal(wal_thread::Job::Mark { hard_state: None, mark });
-        }
+        let snapshot = persist.snapshot.take();
         self.persist(persist);
+        if let Some(snapshot) = snapshot {
+            let _ = self.send_to_wal(wal_thread::Job::Installed { index: snapshot.index });
+        }
     }
 
     pub(super) fn leadership_changed(&self, now: Leadership) {
