@@ -8,10 +8,12 @@
 
 use std::collections::BTreeSet;
 
+use etcd_consensus::{Position, RecoveredLog};
 use etcd_membership::{Change, Member, MemberId};
 use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb::{ConfChange, ConfState, Entry, EntryType};
-use etcd_wal::AppendError;
+use etcd_proto::walpb;
+use etcd_wal::{AppendError, Wal};
 use tracing::warn;
 
 use crate::disk::log::OpenLog;
@@ -27,7 +29,8 @@ use crate::disk::log::OpenLog;
 pub(crate) fn make_only_member(log: &mut OpenLog, peer_urls: &[String]) -> Result<(), AppendError> {
     let own = MemberId::new(log.metadata.node_id);
     let recovered = &mut log.recovered;
-    let last = recovered.entries.last().map_or(recovered.hard_state.commit, |entry| entry.index);
+    skip_to_database(&mut log.wal, recovered)?;
+    let last = recovered.entries.last().map_or(recovered.mark.index, |entry| entry.index);
 
     let members = members(&recovered.conf_state, &recovered.entries);
     let others = members.iter().filter(|id| **id != own).map(|id| Change::Remove(*id));
@@ -42,6 +45,20 @@ pub(crate) fn make_only_member(log: &mut OpenLog, peer_urls: &[String]) -> Resul
     recovered.hard_state.commit = last + entries.len() as u64;
     log.wal.append(&entries, Some(&recovered.hard_state), true)?;
     recovered.entries.extend(entries);
+    Ok(())
+}
+
+/// Continues the log at a received database that is ahead of it. Raft would otherwise drop the new entries.
+fn skip_to_database(wal: &mut Wal, recovered: &mut RecoveredLog) -> Result<(), AppendError> {
+    let Position { index, term } = recovered.applied;
+    if index > wal.last_index() {
+        wal.save_mark(&walpb::Snapshot { index, term, conf_state: Some(recovered.conf_state.clone()) })?;
+        recovered.mark = recovered.applied;
+        recovered.entries.clear();
+        if recovered.hard_state.term < term {
+            (recovered.hard_state.term, recovered.hard_state.vote) = (term, 0);
+        }
+    }
     Ok(())
 }
 
@@ -79,7 +96,37 @@ fn entry(change: &Change, index: u64, term: u64) -> Entry {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+    use std::sync::Arc;
+
+    use etcd_proto::raftpb::HardState;
+    use etcd_wal::sim::SimDisk;
+    use etcd_wal::{Metadata, Options};
+
     use super::*;
+
+    #[test]
+    fn the_new_entries_follow_a_database_that_is_ahead_of_the_log() -> Result<(), Box<dyn std::error::Error>>
+    {
+        let (disk, dir, metadata) =
+            (SimDisk::new(), Path::new("/wal"), Metadata { node_id: 1, cluster_id: 9 });
+        let wal = Wal::create(
+            Arc::new(disk.clone()),
+            dir,
+            metadata,
+            Options { segment_bytes: 4096, ..Options::default() },
+        )?;
+        let recovered = RecoveredLog {
+            applied: Position { index: 20, term: 3 },
+            conf_state: ConfState { voters: vec![1, 2], ..ConfState::default() },
+            ..RecoveredLog::default()
+        };
+        make_only_member(&mut OpenLog { wal, recovered, metadata }, &[])?;
+        let log = etcd_wal::read_only(&disk, dir, 20)?;
+        assert_eq!(log.entries, [entry(&Change::Remove(MemberId::new(2)), 21, 3)]);
+        assert_eq!(log.hard_state, HardState { term: 3, vote: 0, commit: 21 });
+        Ok(())
+    }
 
     #[test]
     fn members_are_those_after_all_entries() {
