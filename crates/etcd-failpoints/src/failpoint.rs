@@ -39,11 +39,11 @@ places! {
     RaftBeforeAdvance = "raftBeforeAdvance",
     /// The state machine is about to install a received snapshot.
     RaftBeforeApplySnap = "raftBeforeApplySnap",
-    /// The state machine has installed it durably; the log does not know of it.
+    /// The state machine has installed it durably; its mark in the log is not committed.
     RaftAfterApplySnap = "raftAfterApplySnap",
     /// The log is about to write the mark of a received snapshot.
     RaftBeforeSaveSnap = "raftBeforeSaveSnap",
-    /// The log has written that mark.
+    /// The log has written that mark; the snapshot is not installed.
     RaftAfterSaveSnap = "raftAfterSaveSnap",
     /// The log has removed the segments that a received snapshot replaces.
     RaftAfterWALRelease = "raftAfterWALRelease",
@@ -87,6 +87,12 @@ places! {
     SegmentAfterSync = "segmentAfterSync",
     /// A database of an older format is converted, and about to be replaced. Not in etcd.
     UpgradeBeforeRename = "upgradeBeforeRename",
+    /// A repair has received a database, and is about to move the corrupt one aside. Not in etcd.
+    RepairBeforeKeep = "repairBeforeKeep",
+    /// The corrupt database is moved aside, and the new one is not in place yet. Not in etcd.
+    RepairAfterKeep = "repairAfterKeep",
+    /// The new database is in place, but still marked as corrupt. Not in etcd.
+    RepairAfterReplace = "repairAfterReplace",
     /// The record of a scheduled compaction is about to be written.
     CompactBeforeCommitScheduledCompact = "compactBeforeCommitScheduledCompact",
     /// The record of a scheduled compaction is written. The compaction has not begun.

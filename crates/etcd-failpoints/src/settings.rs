@@ -99,7 +99,10 @@ fn begin(place: Failpoint) -> io::Result<Option<Duration>> {
         None | Some(Action::Off) => {}
         Some(Action::Sleep(time)) => return Ok(Some(time)),
         Some(Action::Return(text)) => {
-            return Err(io::Error::other(text.unwrap_or_else(|| format!("failpoint {}", place.name()))));
+            let text = text.unwrap_or_else(|| format!("failpoint {}", place.name()));
+            let kind =
+                if text.contains("no space") { io::ErrorKind::StorageFull } else { io::ErrorKind::Other };
+            return Err(io::Error::new(kind, text));
         }
         Some(Action::Print) => print(&format!("failpoint print: {}", place.name())),
         Some(Action::Panic) => {
