@@ -5,9 +5,12 @@
 
 use std::time::Duration;
 
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use etcd_membership::Timeline;
 use serde::{Deserialize, Serialize};
 
-use crate::{FetchError, PeerClient};
+use crate::{FetchError, PeerClient, timeline};
 
 /// The path on the peer port.
 pub const HASH_KV_PATH: &str = "/members/hashkv";
@@ -35,6 +38,17 @@ pub struct HashKvReply {
     /// The revision of the hash.
     #[serde(default)]
     pub hash_revision: i64,
+    /// The timeline of the member. It travels in a header, so it is unknown for Go's etcd.
+    #[serde(skip)]
+    pub timeline: Timeline,
+}
+
+impl IntoResponse for HashKvReply {
+    fn into_response(self) -> Response {
+        let mut response = Json(self).into_response();
+        timeline::add(response.headers_mut(), self.timeline);
+        response
+    }
 }
 
 /// The member that sent the response, and its current state.
@@ -84,7 +98,10 @@ impl PeerClient {
         let question = serde_json::to_vec(&PeerHashKvRequest { revision })
             .map_err(|error| invalid(error.to_string()))?;
         match self.ask(url, HASH_KV_PATH, question.into(), patience).await {
-            Ok((_, body)) => Ok(serde_json::from_slice(&body).map_err(|error| invalid(error.to_string()))?),
+            Ok((headers, body)) => {
+                let reply = serde_json::from_slice(&body).map_err(|error| invalid(error.to_string()))?;
+                Ok(HashKvReply { timeline: timeline::of(&headers), ..reply })
+            }
             Err(FetchError::Reply { reason, .. }) if reason.contains("has been compacted") => {
                 Err(HashKvError::Compacted)
             }

@@ -24,6 +24,7 @@ use crate::metrics::SnapshotMetrics;
 use crate::net::Connector;
 use crate::node::{SnapshotFormat, SnapshotSource};
 use crate::pace::RateLimited;
+use crate::repair::DATABASE_PATH;
 use crate::url::PeerUrl;
 
 /// The result of one snapshot. Dropping it reports a failure, unless `ok` is set. This includes a task that
@@ -73,6 +74,26 @@ pub(super) async fn send(mut outcome: Outcome, message: Message, source: Box<dyn
     }
 }
 
+/// Sends a database that the peer has asked for. Raft does not run there, so this says nothing about the connection.
+pub(super) async fn send_for_repair(peer: Arc<Peer>, message: Message, source: Box<dyn SnapshotSource>) {
+    let Ok(_permit) = Arc::clone(&peer.shared.snapshot_sends).acquire_owned().await else { return };
+    let (url, start) = (peer.urls.pick(), Instant::now());
+    let metrics = peer.shared.metrics.sent_snapshot(peer.id);
+    match transfer(&peer, &url, DATABASE_PATH, &message, source).await {
+        Ok(bytes) => {
+            metrics.success.inc();
+            metrics.bytes.inc_by(bytes);
+            metrics.seconds.observe(start.elapsed());
+            info!(peer_id = %peer.id, bytes, took_ms = start.elapsed().as_millis(), "sent the database for a repair");
+        }
+        Err(error) => {
+            metrics.failures.inc();
+            peer.urls.unreachable(&url);
+            warn!(peer_id = %peer.id, url = %url, %error, "failed to send the database for a repair");
+        }
+    }
+}
+
 async fn attempt(outcome: &mut Outcome, message: Message, source: Box<dyn SnapshotSource>) {
     let peer = Arc::clone(&outcome.peer);
     let Ok(_permit) = Arc::clone(&peer.shared.snapshot_sends).acquire_owned().await else { return };
@@ -81,7 +102,7 @@ async fn attempt(outcome: &mut Outcome, message: Message, source: Box<dyn Snapsh
     let start = Instant::now();
     let url = peer.urls.pick();
     info!(peer_id = %peer.id, url = %url, snapshot_index = index, "sending database snapshot");
-    match transfer(&peer, &url, &message, source).await {
+    match transfer(&peer, &url, "/raft/snapshot", &message, source).await {
         Ok(bytes) => {
             outcome.ok = true;
             outcome.metrics.bytes.inc_by(bytes);
@@ -103,6 +124,7 @@ async fn attempt(outcome: &mut Outcome, message: Message, source: Box<dyn Snapsh
 async fn transfer(
     peer: &Peer,
     url: &PeerUrl,
+    path: &str,
     message: &Message,
     source: Box<dyn SnapshotSource>,
 ) -> Result<u64, ExchangeError> {
@@ -122,7 +144,7 @@ async fn transfer(
         source.write_to(&mut paced)?;
         paced.into_inner().finish()
     });
-    let mut request = request(&peer.shared, Method::POST, url, "/raft/snapshot", body);
+    let mut request = request(&peer.shared, Method::POST, url, path, body);
     request.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     let posted = tokio::select! {
         posted = post(&mut exchange, request) => posted,
