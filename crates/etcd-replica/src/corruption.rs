@@ -1,6 +1,7 @@
 //! Compares the hashes of members to find different data.
 
 pub(crate) mod checker;
+mod dispute;
 
 use std::collections::BTreeMap;
 
@@ -124,7 +125,7 @@ mod tests {
 
     fn peer(id: u64, hash: u32, compact_revision: i64, revision: i64) -> PeerHash {
         let header = HashKvHeader { revision, ..HashKvHeader::default() };
-        let response = HashKvReply { header, hash, compact_revision, hash_revision: 0 };
+        let response = HashKvReply { header, hash, compact_revision, ..HashKvReply::default() };
         (MemberId::new(id), Some(response))
     }
 

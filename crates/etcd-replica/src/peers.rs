@@ -6,6 +6,7 @@ pub(crate) mod port;
 
 use std::sync::Arc;
 
+use etcd_membership::{ClusterId, MemberId};
 use etcd_transport::{PeerClient, Transport, UrlError};
 use prometheus_client::registry::Registry;
 
@@ -23,6 +24,17 @@ pub struct Network {
 }
 
 impl Network {
+    /// Returns how the member with these ids introduces itself to its peers.
+    pub fn identity(&self, member: MemberId, cluster: ClusterId) -> etcd_transport::Identity {
+        etcd_transport::Identity {
+            member,
+            cluster,
+            server_version: PEER_VERSION.to_string(),
+            min_cluster_version: MIN_CLUSTER_VERSION.to_owned(),
+            peer_urls: self.advertise_urls.clone(),
+        }
+    }
+
     /// Returns a client for single requests to other members.
     pub(crate) fn client(&self, known: &Identity) -> PeerClient {
         PeerClient::new(self.transport.tls.clone())
@@ -37,13 +49,7 @@ impl Network {
         node: PeerNode,
         registry: &mut Registry,
     ) -> Result<Transport, UrlError> {
-        let identity = etcd_transport::Identity {
-            member: known.member_id,
-            cluster: known.cluster_id(),
-            server_version: PEER_VERSION.to_string(),
-            min_cluster_version: MIN_CLUSTER_VERSION.to_owned(),
-            peer_urls: self.advertise_urls,
-        };
+        let identity = self.identity(known.member_id, known.cluster_id());
         let transport = Transport::new(identity, Arc::new(node), self.transport, registry);
         for member in known.initial.members().filter(|member| member.id != known.member_id) {
             transport.add_peer(member.id, &member.peer_urls)?;

@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use etcd_api::{Error, Replica as _};
@@ -11,8 +12,10 @@ use tracing::{debug, error, info, warn};
 
 use crate::corruption;
 use crate::corruption::{OwnHash, PeerHash, Verdict};
+use crate::faults::Faults;
 use crate::log::ReplicatedLog;
 use crate::replica::ServerReplica;
+use crate::timeline::TimelineState;
 
 /// The parts of a member that the checks use.
 #[derive(Clone)]
@@ -22,6 +25,10 @@ pub(crate) struct Checker {
     pub(crate) client: PeerClient,
     /// The timeout for the response of a member.
     pub(crate) timeout: Duration,
+    pub(crate) timeline: Arc<TimelineState>,
+    pub(crate) faults: Faults,
+    pub(crate) may_repair: bool,
+    pub(crate) is_confirmed: Arc<AtomicBool>,
 }
 
 impl Checker {
@@ -45,6 +52,7 @@ impl Checker {
         for peer_id in differing {
             warn!(%peer_id, revision = own.hash.hash_revision, hash = own.hash.hash, "found different hash values from remote peer");
         }
+        self.repair_if_outvoted(own.hash, &peers);
         Err(format!("{} found data inconsistency with peers", self.log.member_id))
     }
 
@@ -80,7 +88,9 @@ impl Checker {
         self.replica.linearize().await?;
         let after = self.own().await?;
         let checked = peers.iter().filter(|(_, response)| response.is_some()).count();
-        match corruption::periodic(self.log.member_id, before, after, &peers) {
+        let local = self.log.member_id;
+        let is_outvoted = self.compare(before.hash, &peers, |comparison| comparison.is_outvoted());
+        match is_outvoted.then_some(local).or_else(|| corruption::periodic(local, before, after, &peers)) {
             None => info!(checked, "finished peer corruption check"),
             Some(peer_id) => {
                 error!(%peer_id, revision = before.hash.hash_revision, "found hash mismatch");
@@ -115,8 +125,12 @@ impl Checker {
         checked
     }
 
-    async fn own(&self) -> Result<OwnHash, Error> {
-        let found = self.replica.hash_kv(0).await?;
+    pub(super) async fn own(&self) -> Result<OwnHash, Error> {
+        self.own_at(0).await
+    }
+
+    pub(super) async fn own_at(&self, revision: i64) -> Result<OwnHash, Error> {
+        let found = self.replica.hash_kv(revision).await?;
         let hash = etcd_mvcc::HashKv {
             hash: found.hash,
             compact_revision: found.compact_revision,
@@ -125,8 +139,9 @@ impl Checker {
         Ok(OwnHash { hash, revision: found.revision.max(found.hash_revision) })
     }
 
-    /// Requests the hashes of all other members at the same time.
-    async fn peer_hashes(&self, revision: i64) -> Vec<PeerHash> {
+    /// Requests the hashes of all other members at the same time. A member of another timeline counts as silent: its data
+    /// is different, but not corrupt.
+    pub(super) async fn peer_hashes(&self, revision: i64) -> Vec<PeerHash> {
         let mut requests = tokio::task::JoinSet::new();
         for member in self.log.cluster.members() {
             if member.id != self.log.member_id {
@@ -134,7 +149,9 @@ impl Checker {
                 requests.spawn(async move { (member.id, fetch(&client, &member, revision, timeout).await) });
             }
         }
-        requests.join_all().await
+        let (responses, timeline) = (requests.join_all().await, self.timeline.get());
+        let has_same_history = |response: &HashKvReply| !response.timeline.conflicts_with(timeline);
+        responses.into_iter().map(|(id, response)| (id, response.filter(has_same_history))).collect()
     }
 }
 

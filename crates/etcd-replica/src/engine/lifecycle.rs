@@ -1,10 +1,14 @@
 //! The steps of a member between its start and its end.
 
 use std::convert::Infallible;
+use std::sync::Arc;
 
+use etcd_membership::Member;
+use etcd_recovery::Fault;
 use tracing::error;
 
 use super::Engine;
+use crate::faults::FaultSources;
 use crate::leadership::fast_forward::fast_forward;
 use crate::leadership::transfer::transfer_leadership;
 use crate::membership::mismatch::wait_for_mismatch;
@@ -18,14 +22,16 @@ pub enum ExitReason {
     Stopped,
     /// The member was removed from its cluster.
     Removed,
+    /// Its data is corrupt, or its disk is full. A new start repairs it, or waits for room.
+    Fault(Fault),
     /// A part of the member failed. The text is one line for the operator.
     Failed(String),
 }
 
 impl Engine {
-    /// Completes when the member cannot continue, because Raft has stopped or the cluster refuses this member.
+    /// Completes when the member cannot continue, because a part has failed or the cluster refuses this member.
     pub fn failure(&self) -> impl Future<Output = ExitReason> + use<> {
-        let mut stopped = self.log.raft.stopped();
+        let sources = self.fault_sources();
         let refused = wait_for_mismatch(
             self.mismatch.subscribe(),
             self.log.raft.clone(),
@@ -36,12 +42,28 @@ impl Engine {
         async move {
             tokio::select! {
                 reason = refused => reason,
-                reason = stopped.wait_for(Option::is_some) => {
-                    let reason = reason.ok().and_then(|reason| reason.as_deref().map(str::to_owned));
-                    ExitReason::Failed(reason.unwrap_or_else(|| "the raft thread has stopped".to_owned()))
-                }
+                reason = sources.failed() => sources.find().map_or(ExitReason::Failed(reason), ExitReason::Fault),
             }
         }
+    }
+
+    /// Returns the problem of the disk, if the member has one. It may also be the reason why [`Engine::join`] has failed.
+    pub fn fault(&self) -> Option<Fault> {
+        self.fault_sources().find()
+    }
+
+    /// Returns the members. They include those from the start, while the log is not applied that far.
+    pub fn members(&self) -> Vec<Member> {
+        let applied = self.log.cluster.get();
+        let is_pending =
+            |member: &&Member| applied.member(member.id).is_none() && !applied.is_removed(member.id);
+        applied.members().chain(self.identity.initial.members().filter(is_pending)).cloned().collect()
+    }
+
+    /// Completes when the alarm CORRUPT is not raised, and clears it as soon as all members have the same hash. Call it
+    /// after a repair.
+    pub fn clear_corrupt_alarms(&self) -> impl Future<Output = ()> + use<> {
+        self.checker().clear_alarms()
     }
 
     /// Runs the autopilot until dropped. Does nothing if the options have none.
@@ -86,24 +108,40 @@ impl Engine {
 
     /// Stops the threads of Raft, and closes the connections to other members. Requests that wait for a proposal fail.
     pub async fn stop(&self) {
+        self.scrubber.stop().await;
         let raft = self.log.raft.clone();
         if tokio::task::spawn_blocking(move || raft.stop()).await.is_err() {
             error!("the raft threads have failed");
         }
         self.log.waiters.abandon();
+        self.floors.stop().await;
         self.log.transport.stop().await;
     }
 
     /// Closes the database. [`Engine::stop`] must have completed.
     pub fn close(self) {
-        if let Err(error) = self.storage.close() {
+        let had_failed = self.storage.failure().is_some();
+        if let Err(error) = self.storage.close()
+            && !had_failed
+        {
             error!(%error, "cannot close the database; the next start restores the missing changes from the log");
+        }
+    }
+
+    fn fault_sources(&self) -> FaultSources {
+        FaultSources {
+            reports: self.faults.clone(),
+            storage: self.storage.clone(),
+            raft: self.log.raft.clone(),
+            timeline: Arc::clone(&self.timeline),
+            has_worked: self.identity.has_worked,
         }
     }
 
     async fn publish(&self) -> Result<(), String> {
         let Self { identity, tasks, .. } = self;
         self.versions.refuse_old_members(&identity.initial).await?;
+        self.floors.until_may_publish().await;
         let published = publish(&self.log, &tasks.name, &tasks.client_urls).await;
         published.map_err(|error| error.to_string())
     }
@@ -111,7 +149,8 @@ impl Engine {
     /// Shortens the first election timeout, and logs which members are missing.
     async fn report_waiting(&self) -> Infallible {
         if self.tasks.fast_forward {
-            fast_forward(&self.log.raft, &self.log.transport, &self.identity.initial).await;
+            fast_forward(&self.log.raft, &self.log.transport, &self.floors.gate, &self.identity.initial)
+                .await;
         }
         report_waiting(&self.log.transport, &self.identity.initial, self.identity.member_id).await
     }

@@ -15,6 +15,7 @@ use tracing::warn;
 
 use crate::membership::MembershipManager;
 use crate::replica::ServerReplica;
+use crate::timeline::TimelineState;
 use crate::versions::VersionManager;
 
 /// Returns the routes.
@@ -22,13 +23,13 @@ pub(crate) fn router(
     replica: ServerReplica,
     membership: Arc<MembershipManager>,
     versions: Arc<VersionManager>,
+    timeline: Arc<TimelineState>,
 ) -> Router {
     Router::new()
         .route("/downgrade/enabled", get(downgrade_enabled).with_state(versions))
-        .route(HASH_KV_PATH, get(hash_kv))
-        .route(&format!("{PROMOTE_PATH}{{id}}"), post(promote).with_state((replica.clone(), membership)))
+        .route(HASH_KV_PATH, get(hash_kv).with_state((replica.clone(), timeline)))
+        .route(&format!("{PROMOTE_PATH}{{id}}"), post(promote).with_state((replica, membership)))
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
-        .with_state(replica)
 }
 
 /// The maximum size of a request body.
@@ -38,7 +39,10 @@ const MAX_BODY_BYTES: usize = 4 << 10;
 ///
 /// # Source
 /// etcd `server/etcdserver/corrupt.go`, hashKVHandler.
-async fn hash_kv(State(replica): State<ServerReplica>, body: Bytes) -> Response {
+async fn hash_kv(
+    State((replica, timeline)): State<(ServerReplica, Arc<TimelineState>)>,
+    body: Bytes,
+) -> Response {
     let Ok(request) = serde_json::from_slice::<PeerHashKvRequest>(&body) else {
         return (StatusCode::BAD_REQUEST, "error unmarshalling request\n").into_response();
     };
@@ -52,7 +56,8 @@ async fn hash_kv(State(replica): State<ServerReplica>, body: Bytes) -> Response 
                 raft_term: member_view.term,
             };
             let KeyspaceHash { hash, compact_revision, hash_revision, .. } = found;
-            Json(HashKvReply { header, hash, compact_revision, hash_revision }).into_response()
+            HashKvReply { header, hash, compact_revision, hash_revision, timeline: timeline.get() }
+                .into_response()
         }
         // The other member parses the reason from this text.
         Err(error) => (StatusCode::BAD_REQUEST, format!("{error}\n")).into_response(),
