@@ -88,8 +88,9 @@ impl Files {
         Ok(id)
     }
 
-    pub(crate) fn has_database(&self) -> Result<bool, FileError> {
-        exists(&self.0.database)
+    /// Returns whether there is a database or a log. A damaged member may have only one of them.
+    pub(crate) fn has_data(&self) -> Result<bool, FileError> {
+        Ok(exists(&self.0.database)? || !etcd_files::list(&self.0.wal, &[".wal"])?.is_empty())
     }
 
     /// Returns the timeline of the database.
@@ -111,7 +112,7 @@ impl Files {
         Ok(aside(&self.0.member, suffix))
     }
 
-    /// Returns the directories of the member. The log comes first: a start refuses a log without a database.
+    /// Returns the directories of the member. The log comes first: a log without a database would be repaired.
     fn directories(&self) -> impl Iterator<Item = &Path> {
         self.0.has_wal_dir().then_some(self.0.wal.as_path()).into_iter().chain([self.0.member.as_path()])
     }
@@ -125,6 +126,10 @@ fn aside(directory: &Path, suffix: &str) -> PathBuf {
     directory.components().as_path().with_added_extension(suffix)
 }
 
+/// A damaged file counts as a missing one.
 fn read_timeline(snap: &Path) -> Result<Option<TimelineId>, FileError> {
-    Ok(etcd_snapshot::read_timeline(snap)?.id)
+    match etcd_snapshot::read_timeline(snap) {
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
+        read => Ok(read?.id),
+    }
 }

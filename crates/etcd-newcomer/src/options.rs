@@ -21,7 +21,8 @@ pub struct Options {
     pub seeds: SeedSource,
     /// Whether the operator has said that the cluster exists, so that it must not be founded.
     pub is_existing: bool,
-    /// Whether the data directory has the log of a member that was removed. Otherwise it must have no log.
+    /// Whether the data directory has the log of a member that was removed. Otherwise it must have no log, or one whose
+    /// id is retired.
     pub is_removed: bool,
     /// The data directory. It must exist.
     pub files: Files,

@@ -57,7 +57,7 @@ impl Search {
         let lock = DirectoryLock::take(&files.0.root)?;
         let newcomer = match files.stored_id()? {
             Some(id) => Newcomer::new(id),
-            None if files.has_database()? => {
+            None if files.has_data()? => {
                 let old_data = OldData { timeline: files.timeline()?, is_removed: options.is_removed };
                 Newcomer::retired(draw_id(rand::random()), old_data)
             }

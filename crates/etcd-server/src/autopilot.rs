@@ -1,7 +1,6 @@
 //! Connects the autopilot to the start of a member: its flags, and the search of a member without a log.
 
 mod former;
-mod waiting;
 
 use etcd_autopilot::{Size, State, Status, Timings, Wait};
 use etcd_bootstrap::InitialCluster;
@@ -23,8 +22,7 @@ use crate::settings::Settings;
 use crate::start_error::StartError;
 use crate::tls::MemberTls;
 use crate::tls::certificates::keep_certificates;
-
-pub(crate) use waiting::Waiting;
+use crate::waiting::Waiting;
 
 /// The state of the autopilot that outlives a member. A removed member starts again in the same process.
 #[derive(Clone)]
@@ -33,9 +31,6 @@ pub(crate) struct Autopilot {
     timings: Timings,
     pub(crate) monitor: AutopilotMonitor,
     files: Files,
-    /// Whether the cluster has removed the member whose log is in the data directory. It is not stored: after a
-    /// restart, the peers say it again.
-    pub(crate) is_removed: bool,
 }
 
 impl Autopilot {
@@ -68,7 +63,7 @@ impl Autopilot {
         for decision in Search::DECISIONS {
             monitor.declare(decision);
         }
-        Ok(Some(Self { size, timings, monitor, files: paths.autopilot_files(), is_removed: false }))
+        Ok(Some(Self { size, timings, monitor, files: paths.autopilot_files() }))
     }
 
     /// Returns the options for the running member.
@@ -82,12 +77,14 @@ impl Autopilot {
     }
 
     /// Founds or joins a cluster. `peers` gets the servers of the peer port, which must stop before Raft starts.
+    /// `is_removed` says that the cluster has removed the member whose log is in the data directory.
     ///
     /// # Errors
     /// If the seeds are not valid, or if the data directory cannot be used.
     pub(crate) async fn search(
         &self,
         settings: &Settings,
+        is_removed: bool,
         tls: &MemberTls,
         ports: &[Port],
         waiting: &Waiting,
@@ -101,7 +98,7 @@ impl Autopilot {
             size: self.size.clone(),
             seeds: seeds(flags).await?,
             is_existing: flags.state == ClusterState::Existing,
-            is_removed: self.is_removed,
+            is_removed,
             files: self.files.clone(),
             client: PeerClient::new(Some(tls.peer())).with_local_address(flags.local_address),
         })?;

@@ -11,7 +11,6 @@ use etcd_config::{ClusterState, Discovery};
 use etcd_membership::Urls;
 use tracing::{info, warn};
 
-use crate::autopilot::Autopilot;
 use crate::bootstrap::probe::resolve_initial_cluster;
 use crate::disk::data_dir::DataDir;
 use crate::disk::log;
@@ -45,14 +44,15 @@ pub(crate) enum BootstrapSource {
 }
 
 impl BootstrapSource {
-    /// Checks whether there is a log. Otherwise resolves the initial cluster, unless that is left to `autopilot`.
+    /// Checks whether there is a log. Otherwise resolves the initial cluster, unless that is left to the autopilot.
+    /// With `needs_new_id`, the autopilot also replaces a member that has a log.
     ///
     /// # Errors
     /// [`StartError`] if the directory cannot be read, or if the cluster cannot be resolved.
-    pub(crate) async fn find(settings: &Settings, autopilot: Option<&Autopilot>) -> Result<Self, StartError> {
+    pub(crate) async fn find(settings: &Settings, needs_new_id: bool) -> Result<Self, StartError> {
         let has_log = log::exists(&settings.paths.wal)?;
-        if let Some(autopilot) = autopilot {
-            return Ok(if has_log && !autopilot.is_removed { Self::Log } else { Self::Autopilot });
+        if settings.engine.autopilot.is_some() {
+            return Ok(if has_log && !needs_new_id { Self::Log } else { Self::Autopilot });
         }
         if has_log {
             warn_of_ignored_discovery(&settings.bootstrap.discovery, &settings.paths);

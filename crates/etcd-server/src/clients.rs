@@ -12,12 +12,12 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 use tracing::info;
 
-use crate::autopilot::{Autopilot, Waiting};
 use crate::listeners::Port;
 use crate::process;
 use crate::settings::ClientSettings;
 use crate::start_error::StartError;
 use crate::tls::{self, MemberTls};
+use crate::waiting::{Monitors, Waiting};
 
 /// The maximum number of threads for client connections.
 const MAX_WORKERS: usize = 8;
@@ -65,21 +65,23 @@ impl Clients {
         engine: &Engine,
         ports: ClientPorts,
         mut registry: Registry,
-        autopilot: Option<&(Autopilot, Waiting)>,
+        monitors: &Monitors,
+        waiting: Option<&Waiting>,
     ) -> Self {
         let replica = engine.replica();
         let api_metrics = etcd_api::metrics::Metrics::register_as(&mut registry, settings.metrics);
         etcd_api::metrics::register_member(&mut registry, Arc::clone(&replica));
         etcd_metrics::register_process(&mut registry);
         tls::register(&mut registry, ports.tls.clone());
+        monitors.repair.register(&mut registry);
         engine.register_cluster_metrics(&mut registry, settings.gates.clone());
         #[cfg(feature = "v2")]
         let v2 = v2_router(&mut registry, engine);
 
         let registry = Arc::new(registry);
         let mut api = Api::new(replica, settings.api.clone(), api_metrics, Arc::clone(&registry));
-        if let Some((autopilot, waiting)) = autopilot {
-            api = api.with_http(autopilot.monitor.router());
+        api = api.with_http(monitors.router());
+        if let Some(waiting) = waiting {
             waiting.set_registry(registry);
         }
         #[cfg(feature = "v2")]

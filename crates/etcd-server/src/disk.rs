@@ -96,7 +96,7 @@ fn reopen(settings: &Settings) -> Result<Option<Stored>, StartError> {
     // A member without entries knows no peers, so it would never learn of its removal. An autopilot gives it a new id,
     // which makes it safe to forget its term and vote.
     let is_unused = settings.engine.autopilot.is_some() && machine.applied() == 0;
-    if log::is_blank(&log) || (is_unused && log::has_no_entries(&log)) {
+    if (machine.applied() == 0 && log::is_blank(&log)) || (is_unused && log::has_no_entries(&log)) {
         warn!("the log is empty: the first start was interrupted and is repeated");
         drop(log);
         log::discard(&paths.wal)?;

@@ -2,7 +2,7 @@
 //!
 //! [`Member::start`] starts a member with a [`etcd_config::Config`]. [`Member::run`] runs it until a shutdown is
 //! requested or a part of it fails. Then it stops all parts, and no acknowledged write is lost. [`run()`] does both,
-//! and lets a removed member with an autopilot return. The binary `etcd` adds the command line.
+//! and starts the member again if it can repair itself, or if it may return after its removal. The binary `etcd` adds the command line.
 //!
 //! The crates below contain Raft, the storage and the client API. This crate starts and stops them, gives them their
 //! options, and connects them. `etcd-replica` decides when they act.
@@ -15,6 +15,7 @@ mod run;
 mod settings;
 mod start;
 mod start_error;
+mod starter;
 
 mod autopilot;
 mod bootstrap;
@@ -22,6 +23,8 @@ mod clients;
 mod disk;
 mod peers;
 mod ports;
+mod repair;
+mod waiting;
 
 pub mod check;
 mod listeners;
@@ -31,6 +34,7 @@ mod watchdog;
 
 pub use disk::data_dir::DataDirError;
 pub use disk::log::LogOpenError;
+pub use etcd_recovery::{Damage, Fault, Part};
 pub use etcd_replica::{API_VERSION, ExitReason};
 pub use listeners::ListenError;
 pub use member::Member;

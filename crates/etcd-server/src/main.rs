@@ -145,12 +145,15 @@ async fn serve(config: &Config) -> ExitCode {
             eprintln!("etcd: the member has been permanently removed from the cluster");
             ExitCode::SUCCESS
         }
-        ExitReason::Failed(reason) => {
-            error!(error = reason, "etcd stops");
-            eprintln!("etcd: {reason}");
-            ExitCode::FAILURE
-        }
+        ExitReason::Fault(fault) => fail(&fault.to_string()),
+        ExitReason::Failed(reason) => fail(&reason),
     }
+}
+
+fn fail(reason: &str) -> ExitCode {
+    error!(error = reason, "etcd stops");
+    eprintln!("etcd: {reason}");
+    ExitCode::FAILURE
 }
 
 /// Completes when the process receives SIGTERM or SIGINT.

@@ -1,19 +1,26 @@
 //! A member: starts, runs and stops.
 
+use std::convert::Infallible;
+use std::future::pending;
+use std::pin::pin;
+
 use etcd_config::Config;
 use etcd_membership::{ClusterId, MemberId};
+use etcd_repair::Repair;
 use etcd_replica::{Engine, ExitReason};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::info;
 
-use crate::autopilot::{Autopilot, Waiting};
+use crate::autopilot::Autopilot;
 use crate::clients::Clients;
 use crate::peers::Peers;
 use crate::start_error::StartError;
+use crate::starter::Starter;
 use crate::tls::MemberTls;
 use crate::tls::certificates::keep_certificates;
+use crate::waiting::Waiting;
 use crate::watchdog::notify_watchdog;
-use crate::{process, start};
+use crate::{process, repair};
 
 /// A running member.
 pub struct Member {
@@ -21,8 +28,10 @@ pub struct Member {
     pub(crate) engine: Engine,
     pub(crate) clients: Clients,
     pub(crate) tls: MemberTls,
-    /// The autopilot, and the pages that it shows until the member serves clients.
-    pub(crate) autopilot: Option<(Autopilot, Waiting)>,
+    pub(crate) autopilot: Option<Autopilot>,
+    pub(crate) repair: Repair,
+    /// The pages that the member shows until it serves clients.
+    pub(crate) waiting: Option<Waiting>,
 }
 
 impl Member {
@@ -30,11 +39,13 @@ impl Member {
     /// serves clients as soon as the cluster has a leader.
     ///
     /// A member with a cluster size and without a log first waits, without a limit, until it founds or joins a cluster.
+    /// So does a member with corrupt data until it is repaired, and one with a full disk until there is room.
     ///
     /// # Errors
     /// [`StartError`]. No part is running then.
     pub async fn start(config: &Config) -> Result<Self, StartError> {
-        start::start(config, Autopilot::start(config)?).await
+        let Ok(member) = Starter::new(config)?.start(pin!(pending::<Infallible>())).await?;
+        Ok(member)
     }
 
     /// Returns the id of this member.
@@ -48,9 +59,12 @@ impl Member {
     }
 
     /// Serves until `shutdown` completes or a part of the member fails. Then stops all parts.
+    ///
+    /// After [`ExitReason::Fault`], call [`Member::start`] again to repair the member, without `--force-new-cluster`.
+    /// [`run`](crate::run()) does that.
     pub async fn run(mut self, shutdown: impl Future<Output = ()>) -> ExitReason {
         let _certificates = AbortOnDropHandle::new(tokio::spawn(keep_certificates(self.tls.clone())));
-        let failure = std::pin::pin!(self.engine.failure());
+        let failure = pin!(self.engine.failure());
         let autopilot = self.engine.run_autopilot();
         let reason = tokio::select! {
             never = autopilot => match never {},
@@ -58,8 +72,18 @@ impl Member {
             reason = failure => reason,
             reason = self.join_and_serve() => reason,
         };
-        self.stop(reason == ExitReason::Stopped).await;
+        let reason = self.record_fault(reason);
+        self.stop(&reason).await;
         reason
+    }
+
+    /// Returns the real reason: a fault makes other parts fail too. It is also recorded if a shutdown was faster.
+    fn record_fault(&self, reason: ExitReason) -> ExitReason {
+        let Some(fault) = self.engine.fault().filter(|_| reason != ExitReason::Removed) else {
+            return reason;
+        };
+        self.repair.record(&fault, self.id(), &self.engine.members());
+        if reason == ExitReason::Stopped { reason } else { ExitReason::Fault(fault) }
     }
 
     /// Waits until the cluster has a leader, then serves clients until dropped. Returns only if the member cannot
@@ -69,43 +93,54 @@ impl Member {
             return ExitReason::Failed(reason);
         }
         self.stop_waiting().await;
+        let is_repaired = self.repair.serving();
         self.clients.serve();
         info!(member_id = %self.id(), cluster_id = %self.cluster_id(), "ready to serve client requests");
         process::notify_ready();
         let mut tasks = self.engine.start_background_tasks();
         let raft = self.engine.raft().clone();
         tasks.spawn(notify_watchdog(move || raft.is_ticking()));
-        if let Some((autopilot, _)) = &self.autopilot {
+        if is_repaired {
+            tasks.spawn(repair::complete(self.repair.clone(), self.engine.clear_corrupt_alarms()));
+        }
+        if let Some(autopilot) = &self.autopilot {
             tasks.spawn(autopilot.clone().delete_former_files());
         }
         match tasks.join_next().await {
             Some(Ok(never)) => match never {},
             // The panic handler has already reported the panic.
             Some(Err(panic)) => ExitReason::Failed(format!("a background task failed: {panic}")),
-            None => std::future::pending().await,
+            None => pending().await,
         }
     }
 
     async fn stop_waiting(&mut self) {
-        if let Some((_, waiting)) = &mut self.autopilot {
+        if let Some(waiting) = &mut self.waiting {
             waiting.stop().await;
         }
     }
 
-    /// Stops the parts in the reverse order of their start. If `is_orderly`, a leader first transfers its leadership.
-    async fn stop(mut self, is_orderly: bool) {
+    /// Stops the parts in the reverse order of their start. At a shutdown, a leader first transfers its leadership.
+    async fn stop(mut self, reason: &ExitReason) {
         self.stop_waiting().await;
         let member_id = self.id();
         let Self { peers, engine, clients, .. } = self;
         info!(%member_id, "closing etcd server");
-        if is_orderly {
+        let has_fault = matches!(reason, ExitReason::Fault(_));
+        if has_fault {
+            // Raft must not go on with these files, and open requests should not wait for their timeout.
+            peers.drain();
+            engine.stop().await;
+        } else if *reason == ExitReason::Stopped {
             engine.transfer_leadership().await;
         }
         clients.announce_stop().await;
         engine.end_watches();
         clients.stop().await;
-        peers.drain();
-        engine.stop().await;
+        if !has_fault {
+            peers.drain();
+            engine.stop().await;
+        }
         peers.join().await;
         engine.close();
         info!(%member_id, "closed etcd server");

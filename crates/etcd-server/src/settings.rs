@@ -117,6 +117,8 @@ impl Settings {
             compaction_sleep_interval,
             watch_progress_notify_interval,
             downgrade_check_time,
+            scrub_interval,
+            auto_repair,
             warning_apply_duration,
             force_new_cluster,
             unsafe_no_fsync,
@@ -220,11 +222,13 @@ impl Settings {
             fast_forward: *initial_election_tick_advance,
             retention,
             downgrade_check_time: *downgrade_check_time,
+            scrub_interval: *scrub_interval,
             corruption: CorruptionChecks {
                 initial: has_gate("InitialCorruptCheck"),
                 interval: *corrupt_check_time,
                 compactions: has_gate("CompactHashCheck").then_some(*compact_hash_check_time),
                 response_timeout: request_timeout,
+                may_repair: *auto_repair,
             },
         };
         let tokens = TokenSettings { kind: auth_token.clone(), ttl: *auth_token_ttl };

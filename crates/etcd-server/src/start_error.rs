@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use etcd_bootstrap::BootstrapError;
 use etcd_convert::ConvertError;
 use etcd_membership::MemberId;
+use etcd_repair::RepairError;
 use etcd_replica::TokenError;
 use etcd_telemetry::traces::TracesError;
 use etcd_telemetry::with_causes;
@@ -104,6 +105,12 @@ pub enum StartError {
     /// The log cannot be used.
     #[error(transparent)]
     Log(#[from] LogOpenError),
+    /// The data is corrupt, and the member cannot repair itself.
+    #[error(transparent)]
+    Repair(#[from] RepairError),
+    /// The member has asked for a database, but its cluster has removed it.
+    #[error("the member has been permanently removed from the cluster")]
+    Removed,
     /// Raft or another replicated part cannot start.
     #[error(transparent)]
     Engine(#[from] etcd_replica::StartError),
@@ -121,6 +128,12 @@ impl StartError {
     pub fn lines(&self) -> Vec<String> {
         match self {
             Self::Bootstrap(error) => bootstrap_lines(error),
+            Self::Repair(RepairError::NeedsOperator { reason, hint }) => {
+                let hint = hint
+                    .iter()
+                    .map(|line| if line.starts_with(' ') { line.clone() } else { format!("hint: {line}") });
+                std::iter::once(format!("etcd: {reason}")).chain(hint).collect()
+            }
             other => {
                 let line = format!("etcd: {}", with_causes(other));
                 std::iter::once(line).chain(other.hint().map(|hint| format!("hint: {hint}"))).collect()
@@ -142,6 +155,7 @@ impl StartError {
                     .to_owned()
             }
             Self::Storage(etcd_storage::OpenError::Locked { .. })
+            | Self::Repair(RepairError::Lock(ConvertError::Locked { .. }))
             | Self::Search(etcd_newcomer::SearchError::Lock(ConvertError::Locked { .. }))
             | Self::Log(LogOpenError::Open(etcd_wal::OpenError::Locked { .. })) => {
                 "another etcd process uses this --data-dir; stop it, or choose another directory".to_owned()

@@ -1,4 +1,4 @@
-//! The client port of a member that waits for its cluster. Such a member is live, but not ready.
+//! The client port of a member that waits for its cluster or for a repair. Such a member is live, but not ready.
 
 use std::sync::Arc;
 
@@ -17,6 +17,9 @@ use crate::Options;
 
 /// A member that cannot serve clients yet.
 pub trait WaitingMember: Send + Sync + 'static {
+    /// Returns the name of the check that fails on `/readyz`.
+    fn check(&self) -> &'static str;
+
     /// Returns one line that says why it waits.
     fn reason(&self) -> String;
 
@@ -86,7 +89,7 @@ impl Service for WaitingApi {
 }
 
 async fn not_ready(State(member): Member) -> Response {
-    text(StatusCode::SERVICE_UNAVAILABLE, &format!("[-]autopilot failed: {}\n", member.reason()))
+    text(StatusCode::SERVICE_UNAVAILABLE, &format!("[-]{} failed: {}\n", member.check(), member.reason()))
 }
 
 async fn health(State(member): Member) -> Response {

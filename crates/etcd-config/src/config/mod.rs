@@ -204,6 +204,11 @@ pub struct Config {
     /// Time between two downgrade checks.
     #[serde(deserialize_with = "fields::nanos")]
     pub downgrade_check_time: Duration,
+    /// Time between the starts of two scrubs. Zero disables them.
+    #[serde(deserialize_with = "fields::nanos")]
+    pub scrub_interval: Duration,
+    /// Whether a member with corrupt data repairs itself from its peers.
+    pub auto_repair: bool,
     /// Entries that take longer to apply are logged as a warning.
     #[serde(deserialize_with = "fields::nanos")]
     pub warning_apply_duration: Duration,

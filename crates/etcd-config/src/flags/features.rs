@@ -34,6 +34,18 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "Time between two progress notifications of a watcher; 0 means 10m.",
     ),
     flag("downgrade-check-time", Duration, "5s", "Time between two checks during a downgrade."),
+    flag(
+        "scrub-interval",
+        Duration,
+        "24h",
+        "Time between two scrubs, which read all data to find corruption; 0 disables them. Not a flag of etcd.",
+    ),
+    flag(
+        "auto-repair",
+        Bool,
+        "true",
+        "Repair this member from its peers if its data is corrupt; otherwise it stops.",
+    ),
     flag("warning-apply-duration", Duration, "100ms", "Log a warning if applying an entry takes longer."),
 ];
 

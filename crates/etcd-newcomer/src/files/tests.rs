@@ -43,7 +43,7 @@ fn the_first_files_stay_until_a_successor_votes_on_their_timeline() {
         fill(&files, text);
         let path = files.set_aside().unwrap();
         assert!(Files::is_former(path.file_name().unwrap().to_str().unwrap()), "{path:?}");
-        assert!(!files.has_database().unwrap());
+        assert!(!files.has_data().unwrap());
     }
     assert!(!files.delete_former().unwrap(), "the successor has no timeline yet");
     files.store_new_id().unwrap();

@@ -90,11 +90,12 @@ impl DataDir {
         Ok(())
     }
 
-    /// Replaces the timeline of the database.
+    /// Replaces the timeline of the database. The floors of the former one are forgotten.
     ///
     /// # Errors
     /// If it cannot be written.
     pub(crate) fn set_timeline(&self, timeline: Timeline) -> Result<(), etcd_files::FileError> {
+        etcd_files::remove_durably(&self.snap.join(etcd_recovery::floors::Record::FILE))?;
         etcd_snapshot::write_timeline(&self.snap, timeline)
     }
 
@@ -149,7 +150,7 @@ fn unexpected_entries(path: &Path) -> Result<Vec<String>, DataDirError> {
     for entry in fs::read_dir(path).map_err(|source| unusable(path, source))? {
         let name = entry.map_err(|source| unusable(path, source))?.file_name();
         match name.to_str() {
-            Some("member" | "fixtures" | "lost+found") => {}
+            Some("member" | "fixtures" | "lost+found" | etcd_repair::HISTORY_FILE) => {}
             Some("proxy") => return Err(DataDirError::Proxy { path: path.to_owned() }),
             Some(name) if Files::is_former(name) => {}
             _ if etcd_convert::is_kept(&name) => {}

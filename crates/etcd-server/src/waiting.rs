@@ -1,7 +1,8 @@
-//! Keeps a member with an autopilot live and visible until it can serve clients.
+//! Keeps a member live and visible while it waits for its autopilot, for a repair, or for room on its disk.
 
 use std::sync::{Arc, OnceLock};
 
+use axum::Router;
 use etcd_api::{ServiceSet, WaitingApi, WaitingMember};
 use etcd_http::Workers;
 use etcd_membership::MemberId;
@@ -12,7 +13,6 @@ use prometheus_client::registry::Registry;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::Autopilot;
 use crate::listeners::{ListenError, Port};
 use crate::settings::ClientSettings;
 use crate::tls::{self, MemberTls};
@@ -27,28 +27,45 @@ pub(crate) struct Waiting {
     tasks: JoinSet<()>,
 }
 
+/// The sources of the reasons to wait. They outlive a member.
+#[derive(Clone)]
+pub(crate) struct Monitors {
+    pub(crate) repair: etcd_repair::Monitor,
+    /// `None` without an autopilot, and while a repair keeps it from running.
+    pub(crate) autopilot: Option<AutopilotMonitor>,
+}
+
 struct Pages {
-    monitor: AutopilotMonitor,
+    monitors: Monitors,
     id: Family<[(&'static str, String); 1], Gauge>,
-    /// The metrics of the process and of the autopilot.
+    /// The metrics of the process and of the monitors.
     early: Arc<Registry>,
     /// All metrics, as soon as Raft runs.
     complete: OnceLock<Arc<Registry>>,
 }
 
+impl Monitors {
+    /// Returns the pages with their statuses.
+    pub(crate) fn router(&self) -> Router {
+        self.repair.router().merge(self.autopilot.as_ref().map(AutopilotMonitor::router).unwrap_or_default())
+    }
+}
+
 impl Waiting {
-    /// Serves second handles of the ports, and notifies the watchdog of systemd.
+    /// Serves second handles of the ports. A member that `has_run` also notifies the watchdog of systemd, which is active
+    /// since it was ready.
     ///
     /// # Errors
     /// If no file descriptors are left.
     pub(crate) fn start(
-        autopilot: &Autopilot,
+        monitors: &Monitors,
+        has_run: bool,
         settings: &ClientSettings,
         ports: &[(ServiceSet, Port)],
         tls: &MemberTls,
     ) -> Result<Self, ListenError> {
-        let pages = Arc::new(Pages::new(autopilot.monitor.clone(), tls));
-        let api = WaitingApi::new(pages.clone(), &settings.api, autopilot.monitor.router());
+        let pages = Arc::new(Pages::new(monitors.clone(), tls));
+        let api = WaitingApi::new(pages.clone(), &settings.api, monitors.router());
         // Clients that offer both protocols must choose HTTP/1.1. Those of gRPC only offer HTTP/2, and are turned away
         // after the handshake, without a warning for each attempt.
         let acceptor = tls.client_acceptor(MAX_CONNECTIONS).map(|tls| tls.with_alpn(&["http/1.1", "h2"]));
@@ -66,8 +83,7 @@ impl Waiting {
                 etcd_http::serve(listener, api, options, &Workers::default(), CancellationToken::new()).await;
             });
         }
-        // A removed member has already told systemd that it is ready, so its watchdog is active.
-        if autopilot.is_removed {
+        if has_run {
             tasks.spawn(async { match notify_watchdog(|| true).await {} });
         }
         Ok(Self { pages, tasks })
@@ -94,21 +110,31 @@ impl Waiting {
 }
 
 impl Pages {
-    fn new(monitor: AutopilotMonitor, tls: &MemberTls) -> Self {
+    fn new(monitors: Monitors, tls: &MemberTls) -> Self {
         let (mut registry, id) = (Registry::default(), Family::default());
         registry.register("etcd_server_id", "The member's id in hexadecimal", id.clone());
         // Alerts would take a member without this metric for a healthy one.
         registry.register("etcd_server_has_leader", "Whether or not a leader exists", ConstGauge::new(0_i64));
-        monitor.register(&mut registry);
+        monitors.repair.register(&mut registry);
+        if let Some(autopilot) = &monitors.autopilot {
+            autopilot.register(&mut registry);
+        }
         etcd_metrics::register_process(&mut registry);
         tls::register(&mut registry, tls.clone());
-        Self { monitor, id, early: Arc::new(registry), complete: OnceLock::new() }
+        Self { monitors, id, early: Arc::new(registry), complete: OnceLock::new() }
     }
 }
 
 impl WaitingMember for Pages {
+    fn check(&self) -> &'static str {
+        if self.monitors.autopilot.is_some() { "autopilot" } else { "recovery" }
+    }
+
     fn reason(&self) -> String {
-        self.monitor.status().to_string()
+        match &self.monitors.autopilot {
+            Some(autopilot) => autopilot.status().to_string(),
+            None => self.monitors.repair.status().to_string(),
+        }
     }
 
     fn registry(&self) -> Arc<Registry> {
