@@ -1,7 +1,6 @@
 //! The file below redb: commits reach the disk in order, and large ones in steps. Tests can inject faults and turn off syncs.
 
 use std::fmt;
-use std::fs::File;
 use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -13,6 +12,7 @@ use redb::backends::FileBackend;
 use redb::{BackendError, DatabaseError, StorageBackend};
 
 use crate::Faults;
+use crate::checked_file::CheckedFile;
 use crate::dirty_pages::{DirtyPages, MAX_WRITE};
 
 /// Maximum number of bytes that wait for a sync. The Raft log is usually on the same disk: while a commit of 32 MB
@@ -36,9 +36,11 @@ fn step_for(sync: Duration) -> usize {
         .clamp(MIN_SYNC_STEP, SYNC_STEP)
 }
 
-/// A [`FileBackend`] that sorts writes, syncs large commits in steps, and calls [`Faults`] before each operation.
+/// A [`FileBackend`] that checks reads, sorts writes, syncs large commits in steps, and calls [`Faults`] before each operation.
 pub(crate) struct Backend {
     file: FileBackend,
+    /// The same file.
+    checked: Arc<CheckedFile>,
     no_sync: bool,
     /// Locked while the file is changed. Readers do not need it.
     writer: Mutex<Writer>,
@@ -52,22 +54,25 @@ struct Writer {
     unsynced: usize,
     /// The number of bytes between two syncs, for the fastest sync so far.
     step: usize,
-    /// Whether a write or sync has failed. Written data may be lost then, and no later sync would notice.
-    has_failed: bool,
+    /// Set after a write or sync has failed. Written data may be lost then, and no later sync would notice.
+    failure: Option<io::ErrorKind>,
 }
 
 impl Backend {
     pub(crate) fn new(
-        file: File,
+        checked: &Arc<CheckedFile>,
         no_sync: bool,
         faults: Option<Arc<dyn Faults>>,
     ) -> Result<Self, DatabaseError> {
-        let writer = Mutex::new(Writer { unsynced: 0, step: SYNC_STEP, has_failed: false });
-        Ok(Self { file: FileBackend::new(file)?, no_sync, writer, unwritten: RwLock::default(), faults })
+        let writer = Mutex::new(Writer { unsynced: 0, step: SYNC_STEP, failure: None });
+        let file = FileBackend::new(checked.file.try_clone()?)?;
+        Ok(Self { file, checked: Arc::clone(checked), no_sync, writer, unwritten: RwLock::default(), faults })
     }
 
     /// Writes all waiting parts to the file.
     fn flush(&self, writer: &mut Writer) -> io::Result<()> {
+        // Writes to a file that was cut would hide this behind zeros.
+        self.checked.check_len()?;
         let unwritten = self.unwritten.read().clone();
         unwritten.write(|offset, data| self.write_now(writer, offset, data))?;
         *self.unwritten.write() = DirtyPages::default();
@@ -82,7 +87,11 @@ impl Backend {
             faults.write(offset, data.len())?;
         }
         writer.unsynced += data.len();
-        self.file.write(offset, data)
+        self.file.write(offset, data)?;
+        if offset == 0 {
+            self.checked.note_header(data);
+        }
+        Ok(())
     }
 
     fn sync(&self, writer: &mut Writer) -> io::Result<()> {
@@ -101,27 +110,30 @@ impl Backend {
         Ok(())
     }
 
-    /// Changes the file, unless an earlier change has failed.
+    /// Changes the file, unless an earlier change has failed, or the database is corrupt.
     fn change(&self, change: impl FnOnce(&mut Writer) -> io::Result<()>) -> io::Result<()> {
         let mut writer = self.writer.lock();
-        if writer.has_failed {
-            return Err(io::Error::other("an earlier write or sync of the database failed"));
+        if let Some(kind) = writer.failure {
+            return Err(io::Error::new(kind, "an earlier write or sync of the database failed"));
         }
-        change(&mut writer).inspect_err(|_| writer.has_failed = true)
+        if let Some(corruption) = self.checked.corruption() {
+            return Err(io::Error::other(corruption.clone()));
+        }
+        change(&mut writer).inspect_err(|error| writer.failure = Some(error.kind()))
     }
 }
 
 impl StorageBackend for Backend {
     fn len(&self) -> io::Result<u64> {
-        self.file.len()
+        Ok(self.checked.len())
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
         // Check the waiting parts before the file: a part that no longer waits is already in the file.
         let newer = self.unwritten.read().overlapping(offset, out.len());
-        self.file.read(offset, out)?;
+        self.checked.read(offset, out)?;
         newer.copy_over(offset, out);
-        Ok(())
+        self.checked.check(offset, out)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
@@ -130,7 +142,7 @@ impl StorageBackend for Backend {
             if let Some(faults) = &self.faults {
                 faults.set_len(len)?;
             }
-            self.file.set_len(len)
+            self.file.set_len(len).map(|()| self.checked.note_len(len))
         })
     }
 
@@ -147,6 +159,7 @@ impl StorageBackend for Backend {
             if must_flush {
                 self.flush(writer)?;
             }
+            self.checked.note_write(offset, data);
             if (1..MAX_WRITE).contains(&data.len()) {
                 self.unwritten.write().insert(offset, Bytes::copy_from_slice(data));
                 return Ok(());
@@ -198,6 +211,10 @@ mod tests {
 
     use super::*;
 
+    fn backend(file: std::fs::File) -> Backend {
+        Backend::new(&CheckedFile::new(file, "db".as_ref()).unwrap(), true, None).unwrap()
+    }
+
     proptest! {
         #[test]
         fn reads_and_the_synced_file_have_the_last_written_bytes(
@@ -206,7 +223,7 @@ mod tests {
             // Some writes are too large to wait.
             const UNIT: usize = MAX_WRITE / 16;
             let file = tempfile::NamedTempFile::new().unwrap();
-            let backend = Backend::new(file.reopen().unwrap(), true, None).unwrap();
+            let backend = backend(file.reopen().unwrap());
             let mut model = vec![0; 220 * UNIT];
             backend.set_len(model.len() as u64).unwrap();
             for (number, (kind, start, len)) in (1..).zip(operations) {
@@ -234,7 +251,7 @@ mod tests {
 
     #[test]
     fn the_pages_that_wait_are_limited() {
-        let backend = Backend::new(tempfile::tempfile().unwrap(), true, None).unwrap();
+        let backend = backend(tempfile::tempfile().unwrap());
         for offset in (0..3 * MAX_UNWRITTEN as u64).step_by(4096) {
             backend.write(offset, &[7; 4096]).unwrap();
             assert!((1..=MAX_UNWRITTEN).contains(&backend.unwritten.read().bytes()));

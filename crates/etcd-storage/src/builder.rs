@@ -1,6 +1,6 @@
 //! Writes a new database from rows that arrive in order.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, OpenOptions};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use redb::{Database, WriteTransaction};
 
+use crate::checked_file::CheckedFile;
 use crate::encoder::Encoder;
 use crate::files::sync_parent;
 use crate::manifest::Manifest;
@@ -26,6 +27,7 @@ const ROW_OVERHEAD: usize = 64;
 /// same disk meanwhile.
 pub struct Builder {
     database: Database,
+    file: Arc<CheckedFile>,
     encoder: Encoder,
     /// The keys and encoded values for the next transaction.
     rows: Vec<(Bucket, Vec<u8>, Vec<u8>)>,
@@ -37,7 +39,6 @@ pub struct Builder {
 /// Removes the files when it is dropped, unless they are complete.
 struct NewFiles {
     path: PathBuf,
-    file: File,
     directory: Arc<Directory>,
     is_complete: bool,
 }
@@ -57,11 +58,11 @@ impl Builder {
         let file = opened.map_err(|source| BuildError::File { path: path.clone(), source })?;
         let manifest = Manifest::new(rand::random());
         let directory = Directory::new(&path, &manifest);
-        let files = NewFiles { path, file, directory: Arc::clone(&directory), is_complete: false };
-        let database = database::with_file(&files.path, &files.file, options);
-        let database = database.map_err(|source| files.store_error(source))?;
+        let files = NewFiles { path, directory: Arc::clone(&directory), is_complete: false };
+        let file = CheckedFile::new(file, &files.path).map_err(|source| files.store_error(source))?;
+        let database = database::with_file(&file, options).map_err(|source| files.store_error(source))?;
         let encoder = Encoder::new(manifest, Segments::new(), directory, options);
-        Ok(Self { database, encoder, rows: Vec::new(), collected: 0, files })
+        Ok(Self { database, file, encoder, rows: Vec::new(), collected: 0, files })
     }
 
     /// Adds a row. Within a bucket, keys must ascend.
@@ -100,9 +101,9 @@ impl Builder {
             Ok::<_, redb::Error>(transaction.commit()?)
         };
         write().map_err(|source| self.files.store_error(source))?;
-        let Self { database, mut files, .. } = self;
+        let Self { database, file, mut files, .. } = self;
         database.close().map_err(|source| files.store_error(source))?;
-        let synced = files.file.sync_all().and_then(|()| sync_parent(&files.path));
+        let synced = file.file.sync_all().and_then(|()| sync_parent(&files.path));
         synced.map_err(|source| BuildError::File { path: files.path.clone(), source })?;
         files.is_complete = true;
         Ok(started.elapsed())

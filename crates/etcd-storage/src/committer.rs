@@ -1,7 +1,6 @@
 //! The thread that commits the buffer.
 
 use std::any::Any;
-use std::error::Error;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -9,6 +8,7 @@ use std::time::Instant;
 
 use tracing::debug;
 
+use crate::Failure;
 use crate::buffer::Buffer;
 use crate::shared::Shared;
 use crate::view::View;
@@ -72,15 +72,15 @@ fn commit(shared: &Shared) {
             );
             recycle(shared, buffer);
         }
-        Ok(Err(failure)) => shared.poison(&chain(&failure)),
-        Err(panic) => shared.poison(&panic_text(panic.as_ref())),
+        Ok(Err(error)) => shared.latch.mark_failed(Failure::of(&error)),
+        Err(panic) => shared.latch.mark_failed(Failure::Other(panic_text(panic.as_ref()).into())),
     }
 }
 
 /// Takes the active buffer for this commit. For readers it becomes the frozen one.
 fn freeze(shared: &Shared) -> Option<(Arc<Buffer>, u64)> {
     let mut state = shared.state.write();
-    if !state.dirty || state.failed.is_some() {
+    if !state.dirty || shared.latch.failure().is_some() {
         return None;
     }
     let empty = shared.spare.lock().take().unwrap_or_default();
@@ -107,17 +107,6 @@ fn recycle(shared: &Shared, buffer: Arc<Buffer>) {
         buffer.clear();
         *shared.spare.lock() = Some(buffer);
     }
-}
-
-fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut source = error.source();
-    while let Some(error) = source {
-        text.push_str(": ");
-        text.push_str(&error.to_string());
-        source = error.source();
-    }
-    text
 }
 
 fn panic_text(panic: &(dyn Any + Send)) -> String {

@@ -1,22 +1,23 @@
 //! The redb file: its tables, opening it, and its transactions.
 
-use std::fs::{self, File, OpenOptions};
-use std::io;
+use std::fs::{self, OpenOptions};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
+use std::sync::Arc;
 
 use etcd_failpoints::{Failpoint, reach};
 use prost::Message as _;
 use redb::{
     Builder, Database, DatabaseError, ReadTransaction, ReadableDatabase as _, StorageError, Table,
-    TableDefinition, TableError, WriteTransaction,
+    TableDefinition, TableError, TableHandle as _, WriteTransaction,
 };
 
 use crate::backend::Backend;
+use crate::checked_file::CheckedFile;
 use crate::files::{self, sync_parent};
 use crate::manifest::Manifest;
 use crate::stored::Stored;
-use crate::{Bucket, OpenError, Options};
+use crate::{Bucket, Corruption, OpenError, Options};
 
 /// The version of the file format.
 pub(crate) const FORMAT: u64 = 2;
@@ -38,65 +39,40 @@ pub(crate) fn table(bucket: Bucket) -> TableDefinition<'static, &'static [u8], &
     TableDefinition::new(bucket.name())
 }
 
-/// Opens an existing file.
-pub(crate) fn open(path: &Path, options: &Options) -> Result<(Database, File), OpenError> {
-    let file = OpenOptions::new().read(true).write(true).open(path).map_err(OpenError::file(path))?;
-    Ok((with_file(path, &file, options)?, file))
-}
-
-/// Opens the file in `options`, or creates an empty database.
+/// Creates an empty database at the path in `options`.
 ///
-/// A new file is renamed to its final name only when it is complete, so a crash leaves no incomplete database
+/// The file is renamed to its final name only when it is complete, so a crash leaves no incomplete database
 /// at the path.
-pub(crate) fn open_or_create(options: &Options) -> Result<(Database, File), OpenError> {
-    let path = options.path.as_path();
-    match open(path, options) {
-        Err(OpenError::File { source, .. }) if source.kind() == io::ErrorKind::NotFound => {}
-        opened => return opened,
-    }
-    let temporary = files::with_suffix(path, ".new");
-    let created = match create(&temporary, options) {
+pub(crate) fn create(options: &Options) -> Result<(Database, Arc<CheckedFile>), OpenError> {
+    let (path, temporary) = (&options.path, &files::with_suffix(&options.path, ".new"));
+    let mut file = CheckedFile::open(temporary, OpenOptions::new().create(true).mode(0o600))?;
+    if file.len() > 0 {
         // An incomplete database, left by a crash in this function.
-        Err(OpenError::NotADatabase { .. }) => {
-            fs::remove_file(&temporary).map_err(OpenError::file(&temporary))?;
-            create(&temporary, options)?
-        }
-        created => created?,
-    };
-    fs::rename(&temporary, path).and_then(|()| sync_parent(path)).map_err(OpenError::file(path))?;
-    Ok(created)
-}
-
-fn create(path: &Path, options: &Options) -> Result<(Database, File), OpenError> {
-    let mut open = OpenOptions::new();
-    open.read(true).write(true).create(true).truncate(false).mode(0o600);
-    let file = open.open(path).map_err(OpenError::file(path))?;
-    let database = with_file(path, &file, options)?;
+        fs::remove_file(temporary).map_err(OpenError::file(temporary))?;
+        file = CheckedFile::open(temporary, OpenOptions::new().create_new(true).mode(0o600))?;
+    }
+    let database = with_file(&file, options)?;
     let write = || {
         let transaction = begin(&database)?;
         create_tables(&transaction)?;
         write_manifest(&transaction, &Manifest::new(rand::random()))?;
         Ok(transaction.commit()?)
     };
-    write().map_err(OpenError::prepare(path))?;
+    write().map_err(OpenError::prepare(temporary))?;
+    fs::rename(temporary, path).and_then(|()| sync_parent(path)).map_err(OpenError::file(path))?;
     Ok((database, file))
 }
 
-/// Opens an already open file as a database, and locks it. `path` is for errors.
-pub(crate) fn with_file(path: &Path, file: &File, options: &Options) -> Result<Database, OpenError> {
-    let copy = file.try_clone().map_err(OpenError::file(path))?;
-    let path = path.to_owned();
-    Backend::new(copy, options.no_sync, options.faults.clone())
+/// Opens a file as a database for writing. It must be empty, verified, or written by this process.
+pub(crate) fn with_file(file: &Arc<CheckedFile>, options: &Options) -> Result<Database, OpenError> {
+    let path = file.path();
+    Backend::new(file, options.no_sync, options.faults.clone())
         .and_then(|backend| Builder::new().set_cache_size(options.cache_bytes).create_with_backend(backend))
-        .map_err(|error| match error {
-            DatabaseError::DatabaseAlreadyOpen => OpenError::Locked { path },
-            DatabaseError::Storage(StorageError::Io(source))
-                if source.kind() != io::ErrorKind::InvalidData
-                    && source.kind() != io::ErrorKind::UnexpectedEof =>
-            {
-                OpenError::File { path, source }
-            }
-            error => OpenError::NotADatabase { path, source: Box::new(error) },
+        .map_err(|error| match (file.corruption(), error) {
+            (Some(corruption), _) => OpenError::Corrupt(corruption.clone()),
+            (None, DatabaseError::DatabaseAlreadyOpen) => OpenError::Locked { path: path.to_owned() },
+            (None, DatabaseError::Storage(StorageError::Io(source))) => OpenError::file(path)(source),
+            (None, error) => OpenError::prepare(path)(error.into()),
         })
 }
 
@@ -129,19 +105,26 @@ pub(crate) fn write_manifest(transaction: &WriteTransaction, manifest: &Manifest
 pub(crate) fn read_manifest(database: &Database, path: &Path) -> Result<(u64, Manifest), OpenError> {
     let transaction = database.begin_read().map_err(redb::Error::from).map_err(OpenError::prepare(path))?;
     let number = |name| read_number(&transaction, name).map_err(OpenError::prepare(path));
+    let corrupt = || OpenError::Corrupt(Corruption::part(path, "the manifest"));
     match number("format")? {
         FORMAT => {
             let read = || Ok(transaction.open_table(MANIFEST)?.get(())?);
             let row = read().map_err(OpenError::prepare(path))?;
-            let manifest = row.and_then(|row| Manifest::decode(Stored::decode(&[], row.value())?.head).ok());
-            Ok((FORMAT, manifest.ok_or_else(|| OpenError::CorruptManifest { path: path.to_owned() })?))
+            let manifest = row.and_then(|row| Manifest::from_row(row.value()));
+            Ok((FORMAT, manifest.ok_or_else(corrupt)?))
         }
         FIRST_FORMAT => {
             let (consistent_index, bytes) = (number("mark")?, number("bytes")?);
             Ok((FIRST_FORMAT, Manifest { consistent_index, bytes, ..Manifest::default() }))
         }
+        // A damaged header can lead to a commit from the time when the file was still being written.
+        0 if has_only_buckets(&transaction).map_err(OpenError::prepare(path))? => Err(corrupt()),
         found => Err(OpenError::Format { path: path.to_owned(), found, supported: FORMAT }),
     }
+}
+
+fn has_only_buckets(transaction: &ReadTransaction) -> Result<bool, redb::Error> {
+    Ok(transaction.list_tables()?.all(|table| Bucket::ALL.iter().any(|bucket| bucket.name() == table.name())))
 }
 
 /// Returns a row of [`META`], or 0 if there is none.

@@ -134,8 +134,8 @@ fn copy_database(
 fn clean_up(shared: &Shared, directory: &Directory) {
     *shared.journal.lock() = None;
     let disk = shared.disk.lock();
-    // After a failed commit or rename, nobody knows which files are durable.
-    if let Some(disk) = disk.as_ref().filter(|_| shared.state.read().failed.is_none()) {
+    // After a failed commit or rename, nobody knows which files are durable. After a corruption, no file may change.
+    if let Some(disk) = disk.as_ref().filter(|_| shared.latch.failure().is_none()) {
         let _ = files::remove(&leftover(&shared.options.path));
         let _ = directory.remove_unused(&disk.encoder.manifest);
     }

@@ -1,8 +1,8 @@
 //! An open database with its segments, and writing a buffer to it.
 
-use std::fs::File;
+use std::fs::OpenOptions;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::PathBuf;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -11,32 +11,49 @@ use etcd_metrics::Histogram;
 use redb::{Database, ReadableTable as _};
 
 use crate::buffer::{Buffer, Overlay};
+use crate::checked_file::CheckedFile;
 use crate::database::{self, Rows};
 use crate::encoder::Encoder;
 use crate::values::Directory;
 use crate::view::{Keeper, View};
-use crate::{Bucket, OpenError, Options};
+use crate::{Bucket, OpenError, Options, integrity};
 
 /// The open files of a database. Between commits, `encoder` has the manifest of the last one.
 pub(crate) struct Disk {
     pub(crate) database: Database,
-    pub(crate) file: File,
+    pub(crate) file: Arc<CheckedFile>,
     pub(crate) encoder: Encoder,
     pub(crate) format: u64,
-    /// The final path of the file. A new database may still have another one.
-    pub(crate) path: PathBuf,
     /// Shared with every view of this database.
     pub(crate) keeper: Arc<Keeper>,
 }
 
 impl Disk {
-    /// Reads the manifest of an open file, and opens its segments. Changes no file.
-    pub(crate) fn open((database, file): (Database, File), options: &Options) -> Result<Self, OpenError> {
-        let (format, manifest) = database::read_manifest(&database, &options.path)?;
+    /// Opens the existing database at `path` for writing, after all checks of [`Self::open_read_only`].
+    pub(crate) fn open(path: &Path, options: &Options) -> Result<Self, OpenError> {
+        let file = CheckedFile::open(path, &mut OpenOptions::new())?;
+        // Closing it is a trial commit in memory.
+        integrity::contain(&file, || Self::open_read_only(Arc::clone(&file), options).map(drop))?;
+        Self::new(database::with_file(&file, options)?, file, options)
+    }
+
+    /// Verifies all pages, and opens the database and its segments. Changes no file, also later.
+    pub(crate) fn open_read_only(file: Arc<CheckedFile>, options: &Options) -> Result<Self, OpenError> {
+        integrity::verify(&file)?;
+        Self::new(integrity::open_read_only(&file, options.cache_bytes)?, file, options)
+    }
+
+    /// Reads the manifest of an open database, and opens its segments.
+    pub(crate) fn new(
+        database: Database,
+        file: Arc<CheckedFile>,
+        options: &Options,
+    ) -> Result<Self, OpenError> {
+        let (format, manifest) = database::read_manifest(&database, file.path())?;
         let directory = Directory::new(&options.path, &manifest);
         let segments = directory.open(&manifest)?;
         let encoder = Encoder::new(manifest, segments, directory, options);
-        Ok(Self { database, file, encoder, format, path: options.path.clone(), keeper: Arc::default() })
+        Ok(Self { database, file, encoder, format, keeper: Arc::default() })
     }
 
     pub(crate) fn directory(&self) -> &Arc<Directory> {
@@ -45,13 +62,13 @@ impl Disk {
 
     /// Returns a view of the last commit.
     pub(crate) fn view(&self) -> Result<Arc<View>, OpenError> {
-        View::open(self).map(Arc::new).map_err(OpenError::prepare(&self.path))
+        View::open(self).map(Arc::new).map_err(OpenError::prepare(self.file.path()))
     }
 
     /// Returns the size of the database file in bytes. It grows ahead of its content as a sparse file, so this counts
     /// the allocated blocks.
     pub(crate) fn file_bytes(&self) -> u64 {
-        self.file.metadata().map_or(0, |file| file.len().min(file.blocks().saturating_mul(512)))
+        self.file.file.metadata().map_or(0, |file| file.len().min(file.blocks().saturating_mul(512)))
     }
 
     /// Keeps the database open until its last view is dropped.

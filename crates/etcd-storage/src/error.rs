@@ -3,9 +3,8 @@
 use std::error::Error;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
-use crate::Bucket;
+use crate::{Corruption, Failure};
 
 /// An error of the database library, or of a file.
 pub(crate) type Cause = Box<dyn Error + Send + Sync>;
@@ -28,14 +27,9 @@ pub enum OpenError {
         /// The reason.
         source: io::Error,
     },
-    /// The file is not a database, or is damaged.
-    #[error("{path} is not a readable database")]
-    NotADatabase {
-        /// The database file.
-        path: PathBuf,
-        /// The reason.
-        source: Box<dyn Error + Send + Sync>,
-    },
+    /// The file is damaged, empty or not a database, or a segment is missing or too short. No file was changed.
+    #[error("the database is corrupt")]
+    Corrupt(#[source] Corruption),
     /// The file has an unknown format version.
     #[error("database {path} has format version {found}, want {supported}")]
     Format {
@@ -45,21 +39,6 @@ pub enum OpenError {
         found: u64,
         /// The version that this code supports.
         supported: u64,
-    },
-    /// A segment does not exist, or is shorter than the database says.
-    #[error(
-        "the database is incomplete: {path} is missing or too short; a copy of the database file needs the directory \
-         \"values\" beside it"
-    )]
-    MissingValues {
-        /// The segment.
-        path: PathBuf,
-    },
-    /// The list of segments and the consistent index do not match their checksum.
-    #[error("the manifest of database {path} is corrupt")]
-    CorruptManifest {
-        /// The database file.
-        path: PathBuf,
     },
     /// The disk has too little space to convert a database of an older format. It is unchanged.
     #[error("cannot upgrade the format of the database")]
@@ -104,12 +83,9 @@ pub struct NoSpace {
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum WriteError {
-    /// An earlier commit failed; the process has to restart.
-    #[error("storage stopped after a failed commit: {reason}")]
-    Failed {
-        /// The error of that commit.
-        reason: Arc<str>,
-    },
+    /// A commit has failed, or a file is corrupt. The database has to be opened again.
+    #[error("storage has stopped")]
+    Failed(#[source] Failure),
     /// The storage was closed.
     #[error("storage is closed")]
     Closed,
@@ -119,26 +95,17 @@ pub enum WriteError {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadError {
-    /// The database could not be read.
-    #[error("could not read bucket {bucket} in {path}")]
+    /// A file could not be read, for a reason that proves no damage.
+    #[error("could not read {path}")]
     Database {
         /// The database file, or a segment.
         path: PathBuf,
-        /// The bucket's name.
-        bucket: &'static str,
         /// The reason.
         source: Box<dyn Error + Send + Sync>,
     },
-    /// A row does not match its checksum.
-    #[error("row {} of bucket {bucket} is corrupt in {path}", hex(key))]
-    Corrupt {
-        /// The database file, or a segment.
-        path: PathBuf,
-        /// The bucket's name.
-        bucket: &'static str,
-        /// The key of the row.
-        key: Box<[u8]>,
-    },
+    /// This read or an earlier one has found damage.
+    #[error("the database is corrupt")]
+    Corrupt(#[source] Corruption),
     /// The storage was closed.
     #[error("storage is closed")]
     Closed,
@@ -237,7 +204,7 @@ pub enum BuildError {
 }
 
 /// The error of replacing the current database by another one. The current one stays unchanged, unless the storage has
-/// [failed](crate::Storage::failed).
+/// [failed](crate::Storage::failure).
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReplaceError {
@@ -306,6 +273,11 @@ pub enum DefragmentError {
 }
 
 impl OpenError {
+    /// Returns whether a file is proven to be damaged.
+    pub fn is_corruption(&self) -> bool {
+        Failure::of(self).is_corruption()
+    }
+
     pub(crate) fn file(path: &Path) -> impl FnOnce(io::Error) -> Self {
         move |source| Self::File { path: path.to_owned(), source }
     }
@@ -316,16 +288,9 @@ impl OpenError {
 }
 
 impl ReadError {
-    pub(crate) fn corrupt(path: &Path, bucket: Bucket, key: &[u8]) -> Self {
-        Self::Corrupt { path: path.to_owned(), bucket: bucket.name(), key: key.into() }
-    }
-
-    /// Returns the error for a value that could not be read from the segment at `path`.
-    pub(crate) fn row(path: &Path, bucket: Bucket, key: &[u8], source: io::Error) -> Self {
-        match source.kind() {
-            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => Self::corrupt(path, bucket, key),
-            _ => Self::Database { path: path.to_owned(), bucket: bucket.name(), source: source.into() },
-        }
+    /// Returns whether a file is proven to be damaged.
+    pub const fn is_corruption(&self) -> bool {
+        matches!(self, Self::Corrupt(_))
     }
 }
 
@@ -333,8 +298,4 @@ impl DefragmentError {
     pub(crate) fn store(path: &Path, source: impl Into<Cause>) -> Self {
         Self::Store { path: path.to_owned(), source: source.into() }
     }
-}
-
-fn hex(bytes: &[u8]) -> String {
-    format!("{bytes:02x?}").replace(['[', ']', ',', ' '], "")
 }

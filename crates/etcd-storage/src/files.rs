@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use crate::NoSpace;
@@ -28,6 +29,19 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 pub(crate) fn sync_parent(path: &Path) -> io::Result<()> {
     File::open(parent(path))?.sync_all()
 }
+
+/// Asks the kernel to drop these bytes from its cache, so that the next read comes from the disk.
+#[cfg(target_os = "linux")]
+pub(crate) fn forget_cached(file: &File, part: Range<u64>) {
+    if let len @ Some(_) = std::num::NonZeroU64::new(part.end.saturating_sub(part.start)) {
+        // Without it, the read only checks the cache.
+        let _ = rustix::fs::fadvise(file, part.start, len, rustix::fs::Advice::DontNeed);
+    }
+}
+
+/// Does nothing: only Linux drops parts of its cache on request.
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn forget_cached(_: &File, _: Range<u64>) {}
 
 /// Returns the free space beside `path` in bytes.
 pub(crate) fn free_space(path: &Path) -> io::Result<u64> {

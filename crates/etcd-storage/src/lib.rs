@@ -8,13 +8,17 @@
 //! - After a crash the buckets have exactly the content after one batch.
 //!   [`Storage::durable_index`] returns its index when the file is opened again, and the caller replays the
 //!   later part of its log.
-//! - Each row has a checksum. A corrupt row is an error, and is never returned or copied.
+//! - Each page, row and large value has a checksum. A row that is changed, missing, out of place or too old is an error, and
+//!   is never returned or copied. After the first one, the storage refuses all reads and writes.
+//! - Opening verifies all pages before it changes any file. It reads no large value; [`Storage::scrub`] does.
 //! - Readers never wait for a commit, and a commit never waits for readers.
-//! - After a failed commit, nothing is written any more: writes are refused, and [`Storage::failed`]
+//! - After a failed commit, nothing is written any more: writes are refused, and [`Storage::failure`]
 //!   returns the reason.
 //! - The buffer is limited: if a writer is far ahead of the disk, [`Storage::write`] waits.
 //!
 //! This is not a log: a crash loses the writes since the last commit, by design.
+//!
+//! The first open wraps the panic hook of the process, so that a panic of redb that becomes an error is not printed.
 //!
 //! ```
 //! use etcd_storage::{Batch, Bucket, Options, Storage};
@@ -35,6 +39,7 @@ mod batch;
 mod bucket;
 mod buffer;
 mod builder;
+mod checked_file;
 mod checksum;
 mod committer;
 mod database;
@@ -43,14 +48,20 @@ mod dirty_pages;
 mod disk;
 mod encoder;
 mod error;
+mod failure;
 mod files;
 mod frame;
 mod garbage;
+mod integrity;
+mod latch;
 mod manifest;
 mod options;
 mod read;
+mod read_only;
 mod receive;
 mod row;
+mod salvage;
+mod scrub;
 mod shared;
 mod size;
 mod snapshot;
@@ -72,10 +83,13 @@ pub use error::{
     BuildError, DefragmentError, NoSpace, OpenError, ReadError, ReceiveError, ReplaceError, SnapshotError,
     WriteError,
 };
+pub use failure::{Corruption, Failure};
 pub use frame::MAGIC as SNAPSHOT_MAGIC;
 pub use options::{Faults, Options};
 pub use receive::{Received, receive};
 pub use row::Row;
+pub use salvage::{Found, Salvage};
+pub use scrub::{ScrubPosition, Scrubbed};
 pub use size::Size;
 pub use snapshot::Snapshot;
 pub use storage::Storage;

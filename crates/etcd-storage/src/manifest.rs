@@ -62,6 +62,11 @@ impl Manifest {
         Self { database_id, ..Self::default() }
     }
 
+    /// Decodes the row in which a commit has stored it. Returns `None` if it is corrupt.
+    pub(crate) fn from_row(row: &[u8]) -> Option<Self> {
+        Self::decode(Stored::decode(&[], row)?.head).ok()
+    }
+
     /// Counts a new row.
     pub(crate) fn add(&mut self, key: &[u8], row: &Stored<'_>) {
         let bytes = key.len() + row.len();

@@ -16,6 +16,7 @@ impl Storage {
     /// # Errors
     /// If the database could not be read.
     pub fn get(&self, bucket: Bucket, key: &[u8]) -> Result<Option<Bytes>, ReadError> {
+        self.check_not_corrupt()?;
         let view = {
             let state = self.shared().state.read();
             if let Some(value) = state.active.overlay(bucket).get(key) {
@@ -63,6 +64,7 @@ impl Storage {
         bucket: Bucket,
         keys: &[impl AsRef<[u8]>],
     ) -> Result<(Vec<Option<Option<Bytes>>>, Arc<View>), ReadError> {
+        self.check_not_corrupt()?;
         let state = self.shared().state.read();
         let active = state.active.overlay(bucket);
         let frozen = state.frozen.as_ref().map(|frozen| frozen.overlay(bucket));

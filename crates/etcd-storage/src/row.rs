@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::stored::Stored;
 use crate::view::View;
-use crate::{Bucket, ReadError, checksum};
+use crate::{Bucket, Corruption, ReadError, checksum};
 
 /// A row of a bucket. Only [`Row::value`] and [`Row::to_bytes`] read from a segment.
 pub struct Row<'a> {
@@ -66,17 +66,9 @@ impl<'a> Row<'a> {
         let Some(pointer) = self.stored.pointer else { return Ok(self.stored.head) };
         let missing = || self.view.corrupt(self.bucket, self.key);
         let segment = self.view.segment(pointer.location.segment).ok_or_else(missing)?;
-        let (before, after) = self.stored.head.split_at(pointer.gap as usize);
-        buffer.resize(self.value_len(), 0);
-        let (start, rest) = buffer.split_at_mut(before.len());
-        let (part, end) = rest.split_at_mut(pointer.len as usize);
-        start.copy_from_slice(before);
-        end.copy_from_slice(after);
-        let read = segment.read(pointer.location, part);
-        read.map_err(|source| ReadError::row(segment.path(), self.bucket, self.key, source))?;
-        if checksum::extend(0, self.key, buffer) != pointer.whole {
-            return Err(ReadError::corrupt(segment.path(), self.bucket, self.key));
-        }
+        let corruption = || Corruption::row(segment.path(), self.bucket, self.key);
+        let read = segment.read_value(self.key, self.stored.head, pointer, buffer);
+        read.map_err(|source| self.view.segment_error(segment, source, corruption))?;
         Ok(buffer)
     }
 }

@@ -9,16 +9,16 @@ use std::time::{Duration, Instant};
 use etcd_failpoints::{Failpoint, reach};
 use etcd_metrics::Histogram;
 use parking_lot::{Condvar, Mutex, RwLock};
-use tracing::error;
 
 use crate::buffer::Buffer;
 use crate::defragment::Journal;
 use crate::disk::Disk;
 use crate::files::sync_parent;
+use crate::latch::Latch;
 use crate::size::counted;
 use crate::timing::{DEFRAGMENT_BOUNDS, SNAPSHOT_BOUNDS};
 use crate::view::View;
-use crate::{Batch, Options, ReplaceError, Size, WriteError};
+use crate::{Batch, Failure, Options, ReplaceError, Size, WriteError};
 
 /// Maximum number of buffered changes, as a multiple of `batch_limit`. Beyond it, writers wait for a commit.
 const MAX_BATCHES_AHEAD: usize = 8;
@@ -35,6 +35,7 @@ const STALL_POLL: Duration = Duration::from_secs(1);
 /// Lock order: `disk`, then `control`, then `state`.
 pub(crate) struct Shared {
     pub(crate) options: Options,
+    pub(crate) latch: Arc<Latch>,
     /// Locked during a commit or a replacement. `None` after closing.
     pub(crate) disk: Mutex<Option<Disk>>,
     /// Locked only for short moments, by readers and writers.
@@ -71,8 +72,7 @@ pub(crate) struct State {
     pub(crate) consistent_index: u64,
     /// Whether `active` or `consistent_index` have changes that no commit has taken.
     pub(crate) dirty: bool,
-    /// The reason, after a commit has failed.
-    pub(crate) failed: Option<Arc<str>>,
+    latch: Arc<Latch>,
 }
 
 /// Requests to the committer.
@@ -91,15 +91,18 @@ pub(crate) struct Control {
 impl Shared {
     pub(crate) fn new(options: Options, disk: Disk, view: Arc<View>) -> Self {
         let consistent_index = view.manifest.consistent_index;
+        let latch = Latch::new(options.path.clone());
+        disk.file.attach(&latch);
         let shared = Self {
             options,
+            latch: Arc::clone(&latch),
             state: RwLock::new(State {
                 active: Buffer::default(),
                 frozen: None,
                 view: Some(view),
                 consistent_index,
                 dirty: false,
-                failed: None,
+                latch,
             }),
             control: Mutex::new(Control::default()),
             wake: Condvar::new(),
@@ -183,9 +186,10 @@ impl Shared {
     ) -> Result<Option<Arc<View>>, ReplaceError> {
         let (view, to) = (new.view()?, &self.options.path);
         let failed = |source| ReplaceError::Rename { from: from.to_owned(), to: to.clone(), source };
-        new.file.sync_all().and_then(|()| fs::rename(from, to)).map_err(failed)?;
+        new.file.file.sync_all().and_then(|()| fs::rename(from, to)).map_err(failed)?;
         // If this fails, a crash could bring back either file. So neither may get commits.
-        sync_parent(to).inspect_err(|error| self.poison(&error.to_string())).map_err(failed)?;
+        sync_parent(to).inspect_err(|error| self.latch.mark_failed(Failure::of(error))).map_err(failed)?;
+        new.file.attach(&self.latch);
         let mut state = self.state.write();
         adjust(&mut state);
         let old = state.view.replace(view);
@@ -195,12 +199,6 @@ impl Shared {
             old.retire();
         }
         Ok(old)
-    }
-
-    /// Refuses all further writes. Changes that were not committed stay readable until the process ends.
-    pub(crate) fn poison(&self, reason: &str) {
-        error!(error = reason, "commit failed, storage stops");
-        self.state.write().failed = Some(reason.into());
     }
 
     /// Sleeps for `time`, but returns at once if the committer stops.
@@ -248,8 +246,8 @@ impl Shared {
 impl State {
     /// Checks that writes are accepted.
     pub(crate) fn check(&self) -> Result<(), WriteError> {
-        match &self.failed {
-            Some(reason) => Err(WriteError::Failed { reason: Arc::clone(reason) }),
+        match self.latch.failure() {
+            Some(failure) => Err(WriteError::Failed(failure)),
             None if self.view.is_none() => Err(WriteError::Closed),
             None => Ok(()),
         }

@@ -9,11 +9,12 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use etcd_metrics::Histogram;
 
+use crate::checked_file::CheckedFile;
 use crate::disk::Disk;
 use crate::frame::{MAGIC, MAX_KEY_BYTES, MAX_VALUE_BYTES, VERSION};
 use crate::read::with_values;
 use crate::view::View;
-use crate::{Bucket, Compression, OpenError, Options, ReadError, Row, SnapshotError, database};
+use crate::{Bucket, Compression, OpenError, Options, ReadError, Row, SnapshotError};
 
 /// Size of the chunks that are given to the writer, in bytes.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -33,14 +34,13 @@ impl Snapshot {
     }
 
     /// Opens the database of a stopped program for reading, in the current format or an older one. The file is locked
-    /// until all clones are dropped. Its rows, its format and its segments are not changed.
+    /// until all clones are dropped. All its pages are verified, and no byte of any file is changed.
     ///
     /// # Errors
-    /// [`OpenError::Locked`] if the file is in use, [`OpenError::MissingValues`] if it was copied without its
+    /// [`OpenError::Locked`] if the file is in use, [`OpenError::Corrupt`] if it is damaged or was copied without its
     /// segments; see [`OpenError`] for others.
     pub fn open(path: &Path) -> Result<Self, OpenError> {
-        let options = Options::new(path);
-        let disk = Disk::open(database::open(path, &options)?, &options)?;
+        let disk = Disk::open_read_only(CheckedFile::open_to_read(path)?, &Options::new(path))?;
         let view = disk.view()?;
         disk.retire();
         Ok(Self::new(view, Histogram::default()))
@@ -97,6 +97,16 @@ impl Snapshot {
         visit: impl FnMut(&Row<'_>) -> Result<ControlFlow<()>, E>,
     ) -> Result<(), E> {
         self.view.scan(bucket, (start, end), visit).map(drop)
+    }
+
+    /// Reads all rows and values, and compares them with their checksums.
+    ///
+    /// # Errors
+    /// The first damage, or if the database could not be read.
+    pub fn verify(&self) -> Result<(), ReadError> {
+        let read =
+            |bucket| self.range(bucket, Bound::Unbounded, Bound::Unbounded, |_, _| ControlFlow::Continue(()));
+        Bucket::ALL.into_iter().try_for_each(read)
     }
 
     /// Sends the whole database to `writer`, in the format of [`crate::receive`]. Returns the number of

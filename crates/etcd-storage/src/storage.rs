@@ -1,5 +1,6 @@
 //! The handle of a storage.
 
+use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -38,14 +39,16 @@ impl Storage {
     /// Opens the database, or creates it, and starts the committer. Removes what a crash has left, and converts a
     /// database of an older format. To read a database without such changes, use [`Snapshot::open`].
     ///
+    /// All pages of the file are verified first. The segments are not read.
+    ///
     /// # Errors
-    /// [`OpenError::Locked`] if another handle has the file open; see [`OpenError`] for others.
+    /// [`OpenError::Locked`] if another handle has the file open, [`OpenError::Corrupt`] if it is damaged; see [`OpenError`] for others.
     pub fn open(options: Options) -> Result<Self, OpenError> {
-        let mut disk = Disk::open(database::open_or_create(&options)?, &options)?;
-        remove_leftovers(&disk, options.owns_directory)?;
+        let mut disk = open_or_create(&options)?;
+        remove_leftovers(&disk, &options)?;
         if disk.format != FORMAT {
             upgrade(&disk, &options)?;
-            disk = Disk::open(database::open(&options.path, &options)?, &options)?;
+            disk = Disk::open(&options.path, &options)?;
         }
         let view = disk.view()?;
         let consistent_index = view.manifest.consistent_index;
@@ -155,7 +158,7 @@ impl Storage {
         let shared = self.shared();
         let mut disk = shared.disk.lock();
         shared.state.read().check()?;
-        let new = Disk::open(database::open(path, &shared.options)?, &shared.options)?;
+        let new = Disk::open(path, &shared.options)?;
         if new.format != FORMAT {
             return Err(
                 OpenError::Format { path: path.to_owned(), found: new.format, supported: FORMAT }.into()
@@ -183,7 +186,7 @@ impl Storage {
     /// Commits the buffered changes, stops the committer and releases the file. A second call does nothing.
     ///
     /// # Errors
-    /// If the last commit failed. The file is released nevertheless.
+    /// If the last commit failed, or the storage had stopped. The file is released nevertheless.
     pub fn close(&self) -> Result<(), WriteError> {
         let committed = match self.commit() {
             Ok(_) | Err(WriteError::Closed) => Ok(()),
@@ -191,11 +194,6 @@ impl Storage {
         };
         self.handle.stop();
         committed
-    }
-
-    /// Returns the reason why writes are refused, after a commit has failed.
-    pub fn failed(&self) -> Option<String> {
-        self.shared().state.read().failed.as_deref().map(str::to_owned)
     }
 
     pub(crate) fn shared(&self) -> &Shared {
@@ -224,11 +222,22 @@ impl Drop for Handle {
     }
 }
 
+fn open_or_create(options: &Options) -> Result<Disk, OpenError> {
+    match Disk::open(&options.path, options) {
+        Err(OpenError::File { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
+            let (database, file) = database::create(options)?;
+            Disk::new(database, file, options)
+        }
+        opened => opened,
+    }
+}
+
 /// Removes the files and values that no commit points to. `disk` has the lock, so nobody else is writing them.
-fn remove_leftovers(disk: &Disk, owns_directory: bool) -> Result<(), OpenError> {
-    let (copy, directory, manifest) = (leftover(&disk.path), disk.directory(), &disk.encoder.manifest);
+fn remove_leftovers(disk: &Disk, options: &Options) -> Result<(), OpenError> {
+    let (copy, directory, manifest) = (leftover(&options.path), disk.directory(), &disk.encoder.manifest);
     files::remove(&copy).map_err(OpenError::file(&copy))?;
     let removed = directory.remove_unused(manifest).and_then(|()| directory.truncate(manifest));
-    let removed = removed.and_then(|()| if owns_directory { directory.remove_foreign() } else { Ok(()) });
-    removed.map_err(OpenError::file(&values_directory(&disk.path)))
+    let removed =
+        removed.and_then(|()| if options.owns_directory { directory.remove_foreign() } else { Ok(()) });
+    removed.map_err(OpenError::file(&values_directory(&options.path)))
 }

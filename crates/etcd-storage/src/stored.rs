@@ -71,6 +71,12 @@ impl<'a> Stored<'a> {
         out.extend_from_slice(&checksum.to_le_bytes());
     }
 
+    /// Returns the head of a row that does not match its checksum, as far as it can be guessed.
+    pub(crate) fn unverified_head(encoded: &[u8]) -> &[u8] {
+        let is_separated = encoded.last_chunk().is_some_and(|[kind, _, _, _, _]| *kind == SEPARATED);
+        &encoded[..encoded.len().saturating_sub(if is_separated { 24 + 5 } else { 5 })]
+    }
+
     /// Returns `None` if the row is corrupt.
     pub(crate) fn decode(key: &[u8], encoded: &'a [u8]) -> Option<Self> {
         let (checked, checksum) = encoded.split_last_chunk()?;

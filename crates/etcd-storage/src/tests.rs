@@ -1,17 +1,23 @@
 //! Tests of the whole crate through its public API.
 
 mod buffer;
+mod corruption;
 mod crash;
 mod defragment;
 mod faults;
 mod model;
 mod open;
+mod random_damage;
+mod salvage;
+mod scrub;
 mod snapshot;
 mod upgrade;
 mod values;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::ops::{Bound, ControlFlow};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -19,7 +25,7 @@ use rand::rngs::SmallRng;
 use rand::{RngCore as _, SeedableRng as _};
 
 use crate::manifest::Manifest;
-use crate::{Bucket, Options, ReadError, Snapshot, Storage, values_directory};
+use crate::{Batch, Bucket, Options, ReadError, ScrubPosition, Snapshot, Storage, values_directory};
 
 /// The rows of all buckets.
 type Content = BTreeMap<(Bucket, Vec<u8>), Vec<u8>>;
@@ -86,10 +92,52 @@ fn text(seed: u64, len: usize) -> Vec<u8> {
 
 /// Returns the sorted paths of all segments beside a database.
 fn segment_files(path: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(values_directory(path)).into_iter().flatten();
+    let entries = fs::read_dir(values_directory(path)).into_iter().flatten();
     let mut files: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
     files.sort();
     files
+}
+
+/// Commits rows that fill many pages: small and large pairs, and leases. They depend on `index`.
+fn fill(storage: &Storage, index: u64) {
+    let mut batch = Batch::new(index);
+    for row in 0..300_u64 {
+        let (key, seed) = (row.to_be_bytes().to_vec(), index * 1000 + row);
+        let value = if row % 25 == 1 { text(seed, 2000) } else { noise(seed, 100) };
+        batch.put(Bucket::KEY, key.clone(), pair(&value));
+        if row % 2 == 0 {
+            batch.put(Bucket::LEASE, key, noise(!seed, 60));
+        }
+    }
+    batch.put(Bucket::META, "index", index.to_string());
+    storage.write(batch).unwrap();
+    storage.commit().unwrap();
+}
+
+/// Returns the content of a database file and of its segments.
+fn files(path: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let paths = segment_files(path).into_iter().chain([path.to_owned()]);
+    paths.filter_map(|path| Some((path.clone(), fs::read(path).ok()?))).collect()
+}
+
+fn overwrite(path: &Path, offset: u64, bytes: &[u8]) {
+    fs::File::options().write(true).open(path).unwrap().write_all_at(bytes, offset).unwrap();
+}
+
+fn flip(path: &Path, offset: u64) {
+    let mut byte = [0];
+    fs::File::open(path).unwrap().read_exact_at(&mut byte, offset).unwrap();
+    overwrite(path, offset, &[byte[0] ^ 4]);
+}
+
+/// Returns the position of bytes that do not compress, which must be in the file once.
+fn position_of(path: &Path, bytes: &[u8]) -> u64 {
+    let file = fs::read(path).unwrap();
+    let mut places =
+        (0..).zip(file.windows(bytes.len())).filter(|(_, part)| part[0] == bytes[0] && *part == bytes);
+    let (first, second) = (places.next(), places.next());
+    assert!(second.is_none(), "the bytes are in the file twice");
+    first.unwrap().0
 }
 
 /// Checks that the manifest of the last commit counts exactly its rows, and that the directory has no other files.
@@ -114,13 +162,15 @@ fn check_files(storage: &Storage) {
         "only the active segment may be dead"
     );
 
+    assert!(storage.scrub(&mut ScrubPosition::default(), u64::MAX).unwrap().is_done);
+
     let path = &storage.shared().options.path;
     let files: Vec<_> =
         segment_files(path).into_iter().map(|file| (file.metadata().unwrap().len(), file)).collect();
     let listed =
         view.manifest.segments.iter().map(|(id, usage)| (usage.len, view.segments[id].path().to_owned()));
     assert_eq!(files, listed.collect::<Vec<_>>());
-    for entry in std::fs::read_dir(path.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path()) {
+    for entry in fs::read_dir(path.parent().unwrap()).unwrap().map(|entry| entry.unwrap().path()) {
         assert!(entry.extension().is_none(), "{} is left", entry.display());
     }
 }

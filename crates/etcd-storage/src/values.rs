@@ -22,7 +22,7 @@ mod segment;
 
 pub(crate) use appender::Appender;
 pub use compressor::Compression;
-pub(crate) use directory::Directory;
+pub(crate) use directory::{Directory, open_all};
 pub use directory::{SEGMENT_SUFFIX, values_directory};
 pub(crate) use segment::{Segment, Segments};
 

@@ -1,19 +1,21 @@
 //! The database after one commit.
 
+use std::io;
 use std::ops::{Bound, ControlFlow};
-use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use redb::{Database, ReadOnlyTable, ReadableDatabase as _, ReadableTable as _};
 
+use crate::checked_file::CheckedFile;
 use crate::database::{self, FIRST_FORMAT};
 use crate::disk::Disk;
+use crate::failure::proves_damage;
 use crate::manifest::Manifest;
 use crate::stored::Stored;
 use crate::values::{Segment, Segments};
-use crate::{Bucket, ReadError, Row, buffer};
+use crate::{Bucket, Corruption, ReadError, Row, buffer};
 
 type Table = ReadOnlyTable<&'static [u8], &'static [u8]>;
 
@@ -25,8 +27,8 @@ pub(crate) struct View {
     tables: [Table; Bucket::ALL.len()],
     pub(crate) manifest: Manifest,
     pub(crate) segments: Segments,
+    pub(crate) file: Arc<CheckedFile>,
     has_checksums: bool,
-    path: PathBuf,
     _keeper: Arc<Keeper>,
 }
 
@@ -54,7 +56,7 @@ impl View {
             manifest: disk.encoder.manifest.clone(),
             segments: disk.encoder.segments.clone(),
             has_checksums: disk.format != FIRST_FORMAT,
-            path: disk.path.clone(),
+            file: Arc::clone(&disk.file),
             _keeper: Arc::clone(&disk.keeper),
         })
     }
@@ -71,7 +73,7 @@ impl View {
         key: &[u8],
         visit: impl FnOnce(Option<&Row<'_>>) -> Result<T, E>,
     ) -> Result<T, E> {
-        match self.table(bucket).get(key).map_err(|source| self.unreadable(bucket, source))? {
+        match self.table(bucket)?.get(key).map_err(|source| self.file.read_error(source))? {
             Some(encoded) => visit(Some(&self.decode(bucket, key, encoded.value())?)),
             None => visit(None),
         }
@@ -87,19 +89,21 @@ impl View {
         if !buffer::is_valid(bounds.0, bounds.1) {
             return Ok(ControlFlow::Continue(()));
         }
-        let unreadable = |source| self.unreadable(bucket, source);
-        for row in self.table(bucket).range::<&[u8]>(bounds).map_err(unreadable)? {
+        let unreadable = |source| self.file.read_error(source);
+        for row in self.table(bucket)?.range::<&[u8]>(bounds).map_err(unreadable)? {
             let (key, encoded) = row.map_err(unreadable)?;
             if visit(&self.decode(bucket, key.value(), encoded.value())?)?.is_break() {
                 return Ok(ControlFlow::Break(()));
             }
         }
+        // A copy must not become complete after another reader has found damage.
+        self.check_not_corrupt()?;
         Ok(ControlFlow::Continue(()))
     }
 
     /// Returns the last key of a bucket, or `None` if it is empty.
     pub(crate) fn last(&self, bucket: Bucket) -> Result<Option<Bytes>, ReadError> {
-        let last = self.table(bucket).last().map_err(|source| self.unreadable(bucket, source))?;
+        let last = self.table(bucket)?.last().map_err(|source| self.file.read_error(source))?;
         Ok(last.map(|(key, _)| Bytes::copy_from_slice(key.value())))
     }
 
@@ -107,9 +111,23 @@ impl View {
         self.segments.get(&id).map(Arc::as_ref)
     }
 
-    /// Returns the error for a corrupt row in the database file.
+    /// Reports a corrupt row in the database file.
     pub(crate) fn corrupt(&self, bucket: Bucket, key: &[u8]) -> ReadError {
-        ReadError::corrupt(&self.path, bucket, key)
+        ReadError::Corrupt(self.file.report(Corruption::row(self.file.path(), bucket, key)))
+    }
+
+    /// Returns the error for a failed read of a segment. If it proves damage, this reports `corruption`.
+    pub(crate) fn segment_error(
+        &self,
+        segment: &Segment,
+        source: io::Error,
+        corruption: impl FnOnce() -> Corruption,
+    ) -> ReadError {
+        if proves_damage(&source) {
+            ReadError::Corrupt(self.file.report(corruption()))
+        } else {
+            ReadError::Database { path: segment.path().to_owned(), source: source.into() }
+        }
     }
 
     fn decode<'a>(&'a self, bucket: Bucket, key: &'a [u8], encoded: &'a [u8]) -> Result<Row<'a>, ReadError> {
@@ -118,11 +136,11 @@ impl View {
         Ok(Row { view: self, bucket, key, stored: stored.ok_or_else(|| self.corrupt(bucket, key))? })
     }
 
-    fn unreadable(&self, bucket: Bucket, source: redb::StorageError) -> ReadError {
-        ReadError::Database { path: self.path.clone(), bucket: bucket.name(), source: Box::new(source) }
+    fn check_not_corrupt(&self) -> Result<(), ReadError> {
+        self.file.corruption().map_or(Ok(()), |found| Err(ReadError::Corrupt(found.clone())))
     }
 
-    fn table(&self, bucket: Bucket) -> &Table {
-        &self.tables[bucket.index()]
+    fn table(&self, bucket: Bucket) -> Result<&Table, ReadError> {
+        self.check_not_corrupt().map(|()| &self.tables[bucket.index()])
     }
 }

@@ -1,7 +1,7 @@
 //! The new database of a defragmentation.
 
 use std::collections::BTreeSet;
-use std::fs::{File, OpenOptions};
+use std::fs::OpenOptions;
 use std::ops::{Bound, ControlFlow};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
@@ -13,6 +13,7 @@ use etcd_failpoints::{Failpoint, try_reach};
 use redb::{Database, WriteTransaction};
 
 use super::{Round, require_space};
+use crate::checked_file::CheckedFile;
 use crate::database::{self, FORMAT};
 use crate::disk::Disk;
 use crate::encoder::Encoder;
@@ -34,7 +35,7 @@ const MAX_PAUSE: Duration = Duration::from_millis(200);
 pub(super) struct Copy<'a> {
     shared: &'a Shared,
     database: Database,
-    file: File,
+    file: Arc<CheckedFile>,
     path: PathBuf,
     rows: RowCopier,
     urgency: Urgency,
@@ -63,8 +64,8 @@ impl<'a> Copy<'a> {
         let opened = files::remove(path).and_then(|()| try_reach(Failpoint::DefragOpenFileError));
         let opened = opened.and_then(|()| open.open(path));
         let file = opened.map_err(|source| DefragmentError::File { path: path.to_owned(), source })?;
-        let database =
-            database::with_file(path, &file, &Options { no_sync: true, ..shared.options.clone() })?;
+        let file = CheckedFile::new(file, path)?;
+        let database = database::with_file(&file, &Options { no_sync: true, ..shared.options.clone() })?;
         let manifest = Manifest::new(directory.database_id);
         let encoder = Encoder::new(manifest, Segments::new(), Arc::clone(directory), &shared.options);
         let rows = RowCopier { encoder, victims, value: Vec::new(), count: 0 };
@@ -92,9 +93,9 @@ impl<'a> Copy<'a> {
 
     /// Opens the file again with the options of the storage, so that redb syncs its commits.
     pub(super) fn reopen(self) -> Result<Self, DefragmentError> {
-        let Self { shared, database, path, rows, urgency, .. } = self;
+        let Self { shared, database, file, path, rows, urgency } = self;
         drop(database);
-        let (database, file) = database::open(&path, &shared.options)?;
+        let database = database::with_file(&file, &shared.options)?;
         Ok(Self { shared, database, file, path, rows, urgency })
     }
 
@@ -113,11 +114,10 @@ impl<'a> Copy<'a> {
             Ok(transaction.commit()?)
         };
         write().map_err(|source| DefragmentError::store(&self.path, source))?;
-        let Self { shared, database, file, rows: RowCopier { mut encoder, .. }, .. } = self;
+        let Self { database, file, rows: RowCopier { mut encoder, .. }, .. } = self;
         // Moved values have survived a compaction, and will probably live longer than new ones.
         encoder.appender.seal();
-        let path = shared.options.path.clone();
-        Ok(Disk { database, file, encoder, format: FORMAT, path, keeper: Arc::default() })
+        Ok(Disk { database, file, encoder, format: FORMAT, keeper: Arc::default() })
     }
 
     /// Executes one step, and makes it durable. Fails if the disk is almost full or the storage has stopped.
@@ -133,7 +133,7 @@ impl<'a> Copy<'a> {
             let done = copy(&mut self.rows, &transaction)?;
             transaction.commit()?;
             if !self.shared.options.no_sync {
-                self.file.sync_data()?;
+                self.file.file.sync_data()?;
             }
             Ok(done)
         };

@@ -150,7 +150,7 @@ fn a_full_disk_stops_only_the_defragmentation() {
             other => assert!(other.is_ok(), "{other:?}"),
         }
         faults.at.store(0, Ordering::SeqCst);
-        assert_eq!(storage.failed(), None);
+        assert_eq!(storage.failure(), None);
         check_files(&storage);
         assert!(content(&storage) == expected);
     }

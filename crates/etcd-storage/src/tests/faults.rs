@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::{check_files, manual, noise, open_manual, pair};
 use crate::backend::SYNC_STEP;
-use crate::{Batch, Bucket, Faults, ReplaceError, Storage, WriteError};
+use crate::{Batch, Bucket, Faults, ReplaceError, ScrubPosition, Storage, WriteError};
 
 /// Fails all operations of one kind after `left` more of them.
 struct Broken {
@@ -91,7 +91,7 @@ fn a_failed_commit_stops_the_storage_and_keeps_earlier_commits() {
             let storage = open_broken(&path, &faults);
             write(&storage, 1, 10).unwrap();
             storage.commit().unwrap();
-            assert_eq!(storage.failed(), None);
+            assert_eq!(storage.failure(), None);
 
             faults.fail_after(operations);
             write(&storage, 2, 2000).unwrap();
@@ -106,11 +106,14 @@ fn a_failed_commit_stops_the_storage_and_keeps_earlier_commits() {
             }
             let durable = storage.durable_index();
             assert!(durable < consistent_index);
-            let reason = storage.failed().unwrap();
-            assert!(reason.contains(text), "{kind:?}: {reason}");
-            assert!(matches!(error, Some(WriteError::Failed { .. })), "{error:?}");
-            assert!(matches!(write(&storage, consistent_index + 1, 1), Err(WriteError::Failed { .. })));
-            assert!(matches!(storage.commit(), Err(WriteError::Failed { .. })));
+            // The file lacks what the commit has tried to write, but this is no damage.
+            assert!(!storage.scrub(&mut ScrubPosition::default(), u64::MAX).unwrap_err().is_corruption());
+            let reason = storage.failure().unwrap();
+            assert!(reason.to_string().contains(text), "{kind:?}: {reason}");
+            assert_eq!((reason.is_disk_full(), reason.is_corruption()), (kind != Kind::Sync, false));
+            assert!(matches!(error, Some(WriteError::Failed(_))), "{error:?}");
+            assert!(matches!(write(&storage, consistent_index + 1, 1), Err(WriteError::Failed(_))));
+            assert!(matches!(storage.commit(), Err(WriteError::Failed(_))));
             assert!(storage.snapshot().is_err());
             let replaced = storage.replace_with(&path);
             assert!(matches!(replaced, Err(ReplaceError::Refused(_))), "{replaced:?}");

@@ -31,10 +31,10 @@ fn the_file_is_private() {
 fn other_files_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("db");
-    for content in [b"hello".to_vec(), vec![0; 10_000], b"bbolt".repeat(5000)] {
+    for content in [vec![], b"hello".to_vec(), vec![0; 10_000], b"bbolt".repeat(5000)] {
         std::fs::write(&path, &content).unwrap();
         let error = Storage::open(manual(&path)).err().unwrap();
-        assert!(matches!(error, OpenError::NotADatabase { .. }), "{error:?}");
+        assert!(error.is_corruption(), "{error:?}");
         assert!(error.source().is_some());
         assert_eq!(std::fs::read(&path).unwrap(), content, "the file was changed");
     }

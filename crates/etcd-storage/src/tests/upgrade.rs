@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::defragment::ActionAtWrite;
+use super::salvage::salvage;
 use super::{Content, check_files, content, content_of, manual, pair, segment_files, text};
 use crate::database::{self, META};
 use crate::{Bucket, Faults, OpenError, Options, Snapshot, Storage};
@@ -31,6 +32,7 @@ fn check_not_upgraded(path: &Path, rows: &Content) {
     let snapshot = Snapshot::open(path).unwrap();
     assert!(snapshot.consistent_index() == 42 && content_of(&snapshot) == *rows);
     drop(snapshot);
+    assert!(salvage(path) == (Some(42), rows.clone(), vec![]));
     assert_eq!(database::read_manifest(&redb::Database::open(path).unwrap(), path).unwrap().0, 1);
 }
 

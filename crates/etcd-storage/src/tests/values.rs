@@ -2,14 +2,11 @@
 
 use std::fs;
 use std::ops::{Bound, ControlFlow};
-use std::os::unix::fs::{FileExt as _, PermissionsExt as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
-use super::{check_files, content, manual, noise, open_manual, pair, segment_files, text};
-use crate::{
-    Batch, Bucket, Compression, OpenError, Options, ReadError, Snapshot, SnapshotError, Storage,
-    values_directory,
-};
+use super::{check_files, content, flip, manual, noise, open_manual, pair, segment_files, text};
+use crate::{Batch, Bucket, Compression, Failure, Options, ReadError, Snapshot, Storage, values_directory};
 
 fn fill(storage: &Storage, rows: u64, value: impl Fn(u64) -> Vec<u8>) {
     let mut batch = Batch::new(1);
@@ -31,13 +28,6 @@ fn segment_bytes(path: &Path) -> u64 {
 
 fn with_segments_of_a_megabyte(path: &Path, compression: Compression) -> Storage {
     Storage::open(Options { compression, segment_bytes: 1 << 20, ..manual(path) }).unwrap()
-}
-
-fn flip(path: &Path, offset: u64) {
-    let file = fs::File::options().read(true).write(true).open(path).unwrap();
-    let mut byte = [0];
-    file.read_exact_at(&mut byte, offset).unwrap();
-    file.write_all_at(&[byte[0] ^ 4], offset).unwrap();
 }
 
 #[test]
@@ -144,7 +134,7 @@ fn a_changed_byte_in_a_segment_is_an_error_that_names_the_file_and_the_row() {
                 Ok(found) => assert_eq!(found.unwrap(), pair(value), "byte {offset}"),
                 Err(error) => {
                     let want = format!("row {row:016x} of bucket key is corrupt in {}", segment.display());
-                    assert_eq!(error.to_string(), want);
+                    assert_eq!(Failure::of(&error).to_string(), want);
                     errors += 1;
                 }
             }
@@ -152,40 +142,6 @@ fn a_changed_byte_in_a_segment_is_an_error_that_names_the_file_and_the_row() {
         flip(segment, offset);
     }
     assert!(errors + 3 >= segment_bytes(&path) / 7, "{errors}");
-}
-
-#[test]
-fn a_corrupt_row_is_never_read_or_copied() {
-    for (value, is_in_segment) in [(noise(1, 100), false), (noise(1, 1000), true)] {
-        let dir = tempfile::tempdir().unwrap();
-        let path = dir.path().join("db");
-        let storage = open_manual(&path);
-        // redb keeps the root page of a table in memory, so the row must be in another one.
-        fill(&storage, 200, |row| if row == 0 { value.clone() } else { noise(row + 1, 100) });
-        let file = if is_in_segment { segment_files(&path).remove(0) } else { path.clone() };
-        storage.close().unwrap();
-        // redb checks its own checksums in debug builds, but only when the file is opened.
-        let storage = Storage::open(Options { cache_bytes: 0, ..manual(&path) }).unwrap();
-        let bytes = fs::read(&file).unwrap();
-        let places = bytes.windows(value.len()).enumerate().filter(|(_, part)| *part == value);
-        places.for_each(|(offset, _)| flip(&file, offset as u64 + 50));
-
-        let is_corrupt =
-            |error: &ReadError| matches!(error, ReadError::Corrupt { path, .. } if *path == file);
-        assert!(is_corrupt(&storage.get(Bucket::KEY, &[0; 8]).unwrap_err()));
-        let read = |row: Option<&crate::Row<'_>>| row.unwrap().to_bytes().map(|_| ControlFlow::Continue(()));
-        assert!(is_corrupt(&storage.visit_many(Bucket::KEY, &[[0; 8]], read).unwrap_err()));
-        let range = storage.range(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |_, _| unreachable!());
-        assert!(is_corrupt(&range.unwrap_err()));
-        let sent = storage.snapshot().unwrap().write_to(&mut Vec::new());
-        assert!(matches!(&sent, Err(SnapshotError::Read(error)) if is_corrupt(error)), "{sent:?}");
-        let copied = storage.defragment().unwrap_err();
-        assert!(
-            std::error::Error::source(&copied).unwrap().downcast_ref().is_some_and(is_corrupt),
-            "{copied:?}"
-        );
-        assert_eq!(storage.failed(), None);
-    }
 }
 
 #[test]
@@ -201,7 +157,7 @@ fn a_database_without_all_its_values_does_not_open() {
     segment.set_len(segment_bytes(&path) - 1).unwrap();
     for path in [lone, path] {
         for error in [Snapshot::open(&path).err().unwrap(), Storage::open(manual(&path)).err().unwrap()] {
-            assert!(matches!(error, OpenError::MissingValues { .. }), "{error:?}");
+            assert!(error.is_corruption(), "{error:?}");
         }
     }
 }

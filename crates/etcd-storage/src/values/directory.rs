@@ -10,9 +10,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use tracing::warn;
 
 use super::{Segment, Segments};
-use crate::OpenError;
 use crate::files::sync_parent;
 use crate::manifest::Manifest;
+use crate::{Corruption, OpenError};
 
 /// The end of the name of a segment file.
 pub const SEGMENT_SUFFIX: &str = ".values";
@@ -46,7 +46,7 @@ impl Directory {
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
                     Err(OpenError::File { path, source })
                 }
-                _ => Err(OpenError::MissingValues { path }),
+                _ => Err(OpenError::Corrupt(missing(&path))),
             }
         };
         manifest.segments.iter().map(|(id, usage)| open(*id, usage.len)).collect()
@@ -95,23 +95,44 @@ impl Directory {
     }
 
     fn remove_if(&self, is_unused: impl Fn(u64, u32) -> bool) -> io::Result<()> {
-        let entries = match fs::read_dir(&self.path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            entries => entries?,
-        };
-        for entry in entries {
-            let entry = entry?;
-            let ids = entry.file_name().to_str().and_then(parse_name);
-            if ids.is_some_and(|(database_id, id)| is_unused(database_id, id)) {
-                crate::files::remove(&entry.path())?;
-            }
-        }
-        Ok(())
+        let mut unused =
+            list(&self.path)?.into_iter().filter(|(database_id, id, _)| is_unused(*database_id, *id));
+        unused.try_for_each(|(_, _, path)| crate::files::remove(&path))
     }
 
     fn segment_path(&self, id: u32) -> PathBuf {
         self.path.join(format!("{:016x}-{id:08x}{SEGMENT_SUFFIX}", self.database_id))
     }
+}
+
+/// Opens the segments that exist beside a database file, whatever their lengths. Without an id, any database's count.
+pub(crate) fn open_all(database: &Path, database_id: Option<u64>) -> Result<Segments, OpenError> {
+    let directory = values_directory(database);
+    let found = list(&directory).map_err(OpenError::file(&directory))?.into_iter();
+    let open = |(_, id, path): (u64, u32, PathBuf)| {
+        let file = File::open(&path).map_err(OpenError::file(&path))?;
+        Ok((id, Arc::new(Segment::new(id, file, path))))
+    };
+    found.filter(|(owner, ..)| database_id.is_none_or(|id| id == *owner)).map(open).collect()
+}
+
+/// Returns the database id, the segment id and the path of each segment in a directory.
+fn list(directory: &Path) -> io::Result<Vec<(u64, u32, PathBuf)>> {
+    let entries = match fs::read_dir(directory) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries?.collect::<io::Result<Vec<_>>>()?,
+    };
+    let segment = |entry: fs::DirEntry| {
+        let (database_id, id) = parse_name(entry.file_name().to_str()?)?;
+        Some((database_id, id, entry.path()))
+    };
+    Ok(entries.into_iter().filter_map(segment).collect())
+}
+
+fn missing(segment: &Path) -> Corruption {
+    let predicate =
+        "is missing or too short; a copy of the database file needs the directory \"values\" beside it";
+    Corruption::file(segment, predicate)
 }
 
 fn parse_name(name: &str) -> Option<(u64, u32)> {

@@ -12,6 +12,8 @@ use zstd::zstd_safe::{DCtx, DDict};
 
 use super::Location;
 use super::compressor::MAX_DICTIONARY;
+use crate::checksum;
+use crate::stored::Pointer;
 
 const MAGIC: &[u8; 16] = b"etcd-rs segment\n";
 
@@ -26,7 +28,7 @@ pub(crate) type Segments = BTreeMap<u32, Arc<Segment>>;
 /// An open segment file.
 pub(crate) struct Segment {
     pub(super) id: u32,
-    pub(super) file: File,
+    pub(crate) file: File,
     path: PathBuf,
     /// Read with the first compressed value, so that a start reads no segment.
     dictionary: OnceLock<DDict<'static>>,
@@ -41,11 +43,44 @@ impl Segment {
         &self.path
     }
 
-    /// Fills `value`, which has the uncompressed length. The caller compares the checksum.
+    /// Replaces the content of `value` by the whole value of a row, and compares its checksum.
     ///
     /// # Errors
     /// `InvalidData` or `UnexpectedEof` if the file is corrupt.
-    pub(crate) fn read(&self, location: Location, value: &mut [u8]) -> io::Result<()> {
+    pub(crate) fn read_value(
+        &self,
+        key: &[u8],
+        head: &[u8],
+        pointer: Pointer,
+        value: &mut Vec<u8>,
+    ) -> io::Result<()> {
+        let (before, after) = head.split_at(pointer.gap as usize);
+        value.resize(head.len() + pointer.len as usize, 0);
+        let (start, rest) = value.split_at_mut(before.len());
+        let (part, end) = rest.split_at_mut(pointer.len as usize);
+        start.copy_from_slice(before);
+        end.copy_from_slice(after);
+        self.read(pointer.location, part)?;
+        if checksum::extend(0, key, value) == pointer.whole {
+            Ok(())
+        } else {
+            Err(io::ErrorKind::InvalidData.into())
+        }
+    }
+
+    /// Reads the dictionary from the file, and compares its checksum. The errors are those of [`Self::read_value`].
+    pub(crate) fn read_dictionary(&self) -> io::Result<Vec<u8>> {
+        let mut len = [0; 4];
+        self.file.read_exact_at(&mut len, MAGIC.len() as u64)?;
+        let len = (u32::from_le_bytes(len) as usize).min(MAX_DICTIONARY);
+        let mut found = vec![0; MAGIC.len() + 4 + len + 4];
+        self.file.read_exact_at(&mut found, 0)?;
+        let content = &found[MAGIC.len() + 4..][..len];
+        if found == header(content) { Ok(content.to_vec()) } else { Err(io::ErrorKind::InvalidData.into()) }
+    }
+
+    /// Fills `value`, which has the uncompressed length.
+    fn read(&self, location: Location, value: &mut [u8]) -> io::Result<()> {
         if location.stored_len as usize == value.len() {
             return self.file.read_exact_at(value, location.offset.into());
         }
@@ -61,14 +96,7 @@ impl Segment {
         if let Some(dictionary) = self.dictionary.get() {
             return Ok(dictionary);
         }
-        let mut len = [0; 4];
-        self.file.read_exact_at(&mut len, MAGIC.len() as u64)?;
-        let len = (u32::from_le_bytes(len) as usize).min(MAX_DICTIONARY);
-        let mut found = vec![0; MAGIC.len() + 4 + len + 4];
-        self.file.read_exact_at(&mut found, 0)?;
-        let content = &found[MAGIC.len() + 4..][..len];
-        let dictionary = (found == header(content)).then(|| DDict::try_create(content)).flatten();
-        let dictionary = dictionary.ok_or(io::ErrorKind::InvalidData)?;
+        let dictionary = DDict::try_create(&self.read_dictionary()?).ok_or(io::ErrorKind::OutOfMemory)?;
         Ok(self.dictionary.get_or_init(|| dictionary))
     }
 }
