@@ -21,7 +21,7 @@ use crate::downgrade::DowngradeState;
 use crate::envelope::{DecodeError, Envelope, Request};
 use crate::leases::{LeaseWriter, Leases};
 use crate::members::{ClusterState, MembershipChange};
-use crate::outcome::{ApplyError, Response};
+use crate::outcome::{ApplyError, Outcome, Response};
 use crate::v2::V2Keys;
 use crate::{conf_change, conf_state, records};
 
@@ -241,19 +241,14 @@ impl Machine {
             | Request::LeaseRevoke(_)
             | Request::LeaseCheckpoint(_)) => apply_keys(&mut txn, &mut self.leases, request),
         };
+        outcome = same_on_all_members(outcome, index)?;
         if outcome.is_err()
             && !is_refused
             && let Some(rest) = old_versions::without_ranges(&envelope, self.cluster.get().version())
             && self.auth.authorize(&rest, &|id, from| self.leases.leases().next_key(id, from)).is_ok()
             && let Err(error) = apply_keys(&mut txn, &mut self.leases, &rest.request)
         {
-            outcome = Err(error);
-        }
-        if let Err(ApplyError::Write(source)) = outcome {
-            if !source.is_deterministic() {
-                return Err(Fatal::Read { index, source });
-            }
-            outcome = Err(ApplyError::Write(source));
+            outcome = same_on_all_members(Err(error), index)?;
         }
         self.leases.update_keys(txn.events());
         commit(txn, index)?;
@@ -319,6 +314,14 @@ fn begin<'a>(writer: &'a mut Writer, entry: &Entry, applied_term: u64) -> WriteT
         records::term(entry.term).put(txn.batch());
     }
     txn
+}
+
+/// Stops the member if the outcome is an error of its own storage.
+fn same_on_all_members(outcome: Outcome, index: u64) -> Result<Outcome, Fatal> {
+    match outcome {
+        Err(ApplyError::Write(source)) if !source.is_deterministic() => Err(Fatal::Read { index, source }),
+        outcome => Ok(outcome),
+    }
 }
 
 fn load_term(storage: &Storage) -> Result<u64, etcd_storage::ReadError> {

@@ -41,12 +41,9 @@ pub enum RangeError {
 }
 
 impl RangeError {
-    /// Returns whether the disk or its data are bad. Only another member can help then.
+    /// Returns whether the storage is damaged or has stopped. Only another member can help then.
     pub const fn is_unreadable(&self) -> bool {
-        matches!(
-            self,
-            Self::Damaged { .. } | Self::Storage(ReadError::Corrupt { .. } | ReadError::Database { .. })
-        )
+        matches!(self, Self::Damaged { .. } | Self::Storage(_))
     }
 }
 

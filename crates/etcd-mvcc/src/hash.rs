@@ -94,6 +94,7 @@ impl Hasher {
 /// # Source
 /// etcd `server/storage/mvcc/kvstore.go` hashByRev.
 pub(crate) fn hash_kv(inner: &Inner, revision: i64) -> Result<HashKv, RangeError> {
+    inner.storage.check_not_corrupt()?;
     if revision > 0
         && let Some(hash) = inner.hashes.get(revision)
     {

@@ -114,6 +114,7 @@ impl RangeReader {
         from: &Progress,
         mut visit: impl FnMut(&View<'_>, &[FoundKey]) -> Result<ControlFlow<()>, RangeError>,
     ) -> Result<Option<RangeEnd>, RangeError> {
+        self.store.inner().storage.check_not_corrupt()?;
         let view = View::new(self.store.inner(), self.current, &[]);
         let visit = |found: &[FoundKey]| visit(&view, found);
         let end = if Order::of(&self.request).is_by_key() && !has_filter(&self.request) {

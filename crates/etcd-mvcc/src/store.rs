@@ -222,6 +222,8 @@ impl Store {
         mut read: impl FnMut(&View<'_>) -> Result<T, RangeError>,
     ) -> Result<T, RangeError> {
         let inner = self.inner();
+        // Also for responses that come from the index alone.
+        inner.storage.check_not_corrupt()?;
         stats::add(&inner.counters.ranges, 1);
         let is_one_key = matches!(Span::new(&request.key, &request.range_end), Span::Key(_));
         let mut attempts = 0;

@@ -3,8 +3,8 @@ use etcd_membership::{Change, Cluster, ClusterId, Member, MemberId};
 use etcd_mvcc::Budget;
 use etcd_proto::etcdserverpb::alarm_request::AlarmAction;
 use etcd_proto::etcdserverpb::{
-    AlarmMember, AlarmRequest, AlarmType, CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest,
-    RequestOp, TxnRequest, request_op,
+    AlarmMember, AlarmRequest, AlarmType, CompactionRequest, Compare, DeleteRangeRequest, PutRequest,
+    RangeRequest, RequestOp, TxnRequest, compare, request_op,
 };
 use etcd_proto::membershippb::{
     Attributes, ClusterMemberAttrSetRequest, ClusterVersionSetRequest, DowngradeInfoSetRequest,
@@ -12,7 +12,6 @@ use etcd_proto::membershippb::{
 use etcd_proto::prost::Message as _;
 
 use super::*;
-use crate::outcome::Outcome;
 
 mod leases;
 
@@ -362,4 +361,26 @@ fn a_range_that_fails_prevents_writes_from_version_3_7_on() {
         assert!(outcome.is_err(), "{version}: {outcome:?}");
         assert_eq!(fixture.value("a").unwrap(), "old", "{version}");
     }
+}
+
+#[test]
+fn a_damaged_row_stops_the_member_and_gives_no_outcome() {
+    let mut fixture = Fixture::new();
+    let value = Bytes::from(vec![7; 2000]);
+    let large = PutRequest { key: "a".into(), value: value.clone(), ..PutRequest::default() };
+    fixture.request(1, Request::Put(large)).unwrap();
+    fixture.machine.storage.commit().unwrap();
+    for segment in etcd_storage::values_directory(&fixture.dir.path().join("db")).read_dir().unwrap() {
+        std::fs::write(segment.unwrap().path(), "").unwrap();
+    }
+    let (target, target_union) =
+        (compare::CompareTarget::Value as i32, Some(compare::TargetUnion::Value(value)));
+    let compare = vec![Compare { key: "a".into(), target, target_union, ..Compare::default() }];
+    // The second entry needs no row.
+    for request in [Request::Txn(TxnRequest { compare, ..TxnRequest::default() }), put("b", "1")] {
+        let data = Envelope { id: 2, who: None, request }.encode();
+        let fatal = fixture.apply(&Entry { term: 1, index: 2, data, ..Entry::default() }).unwrap_err();
+        assert!(etcd_storage::Failure::of(&fatal).is_corruption(), "{fatal:?}");
+    }
+    assert!(fixture.machine.applied() == 1 && fixture.seen.outcomes.is_empty());
 }

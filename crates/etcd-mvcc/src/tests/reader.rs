@@ -142,7 +142,6 @@ fn the_size_of_a_range_is_known_without_its_large_values() {
     for segment in etcd_storage::values_directory(&fixture.dir.path().join("db")).read_dir().unwrap() {
         std::fs::write(segment.unwrap().path(), "").unwrap();
     }
-    assert!(within(needed).unwrap_err().is_unreadable());
     assert!(matches!(within(needed - 1), Err(RangeError::OverBudget)));
     let mut measured = Vec::new();
     let reader = fixture.store.range_reader(all.clone()).unwrap().unwrap();
@@ -151,4 +150,5 @@ fn the_size_of_a_range_is_known_without_its_large_values() {
         ControlFlow::Continue(())
     });
     assert_eq!((end.unwrap().unwrap().count, measured), (4, lengths));
+    assert!(within(needed).unwrap_err().is_unreadable());
 }
