@@ -49,6 +49,9 @@ macro_rules! table {
             /// The request was applied, but the response cannot be returned for this reason.
             #[error("etcdserver: the request was applied, but there is no response: {0}")]
             AppliedWithoutResponse(Box<str>),
+            /// The disk of this member is damaged or full, so the client should use another one. Not in etcd's table.
+            #[error("etcdserver: the storage of this member has failed")]
+            StorageFailed,
             /// An error that is not in the table. As in etcd, the code is `Unknown`, and the text is unchanged.
             #[error("{0}")]
             Unknown(Box<str>),
@@ -67,6 +70,7 @@ macro_rules! table {
                     | Self::ResponseOverLimit { .. }
                     | Self::CompareOverLimit { .. }
                     | Self::AppliedWithoutResponse(_) => Code::ResourceExhausted,
+                    Self::StorageFailed => Code::Unavailable,
                     Self::Unknown(_) => Code::Unknown,
                 }
             }

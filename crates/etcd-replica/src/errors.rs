@@ -1,10 +1,14 @@
 //! Converts errors of the member's parts into errors for clients.
 
+use std::iter::successors;
+
 use etcd_api::Error;
 use etcd_apply::{ApplyError, Response};
 use etcd_auth::AuthError;
 use etcd_consensus::SubmitError;
 use etcd_mvcc::{CompactError, RangeError, WriteError};
+use etcd_storage::{Corruption, Failure};
+use etcd_telemetry::with_causes;
 
 use crate::response_limits::RESPONSE_BYTES;
 
@@ -50,8 +54,18 @@ pub(crate) fn range_error(error: RangeError) -> Error {
         RangeError::Missing { .. } => Error::Timeout,
         RangeError::OverBudget => Error::ResponseOverLimit { limit: RESPONSE_BYTES },
         RangeError::Abandoned => Error::Canceled,
+        error if error.is_unreadable() => Error::StorageFailed,
         other => Error::Unknown(format!("etcdserver: {other}").into()),
     }
+}
+
+/// Converts the error of an operation on the whole database, such as a backup.
+pub(crate) fn storage_error(error: impl std::error::Error + 'static) -> Error {
+    let mut causes = successors(Some::<&dyn std::error::Error>(&error), |&error| error.source());
+    if causes.any(|cause| cause.is::<Corruption>() || cause.is::<Failure>()) {
+        return Error::StorageFailed;
+    }
+    Error::Unknown(format!("etcdserver: {}", with_causes(&error)).into())
 }
 
 pub(crate) fn auth_error(error: AuthError) -> Error {
@@ -75,5 +89,22 @@ pub(crate) fn auth_error(error: AuthError) -> Error {
         AuthError::InvalidManagement => Error::InvalidAuthManagement,
         // This error is not in etcd's error table.
         other => Error::Unknown(format!("auth: {other}").into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use etcd_storage::{DefragmentError, ReadError, SnapshotError};
+
+    use super::*;
+
+    #[test]
+    fn clients_of_a_failed_storage_are_sent_to_another_member() {
+        let corrupt = || ReadError::Corrupt(Corruption::new("db", "damage"));
+        let full = etcd_storage::WriteError::Failed(Failure::DiskFull("no space".into()));
+        assert_eq!(range_error(corrupt().into()), Error::StorageFailed);
+        assert_eq!(storage_error(SnapshotError::Read(corrupt())), Error::StorageFailed);
+        assert_eq!(storage_error(SnapshotError::Commit(full)), Error::StorageFailed);
+        assert!(matches!(storage_error(DefragmentError::TooManyChanges), Error::Unknown(_)));
     }
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 use etcd_bolt::Database;
 use etcd_proto::raftpb::{ConfState, SnapshotMetadata};
 use etcd_snapshot::{BoltFile, CONSISTENT_INDEX, Content, CopyError, Rows, receive, restored};
-use etcd_storage::{Batch, Bucket, Options, Storage};
+use etcd_storage::{Batch, Bucket, Corruption, Failure, Options, Storage};
 
 type Table = BTreeMap<(Bucket, Vec<u8>), Vec<u8>>;
 
@@ -200,4 +200,25 @@ fn large_rows_count_as_much_for_the_quota_as_in_etcd() {
         storage.commit().unwrap();
         assert!(storage.counted_size() < 30_000, "{:?}", storage.size());
     }
+}
+
+#[test]
+fn a_backup_stays_incomplete_if_corruption_is_found_while_it_is_written() {
+    struct Client(Storage, u64);
+    impl std::io::Write for Client {
+        fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+            self.0.mark_corrupt(Corruption::new("db", "found by another reader"));
+            self.1 += bytes.len() as u64;
+            Ok(bytes.len())
+        }
+        fn flush(&mut self) -> std::io::Result<()> {
+            Ok(())
+        }
+    }
+    let directory = tempfile::tempdir().unwrap();
+    let storage = filled(directory.path());
+    let planned = BoltFile::plan(etcd_snapshot::backup(storage.snapshot().unwrap(), 42).unwrap()).unwrap();
+    let mut client = Client(storage, 0);
+    assert!(Failure::of(&planned.write_to(&mut client).unwrap_err()).is_corruption());
+    assert!((1..planned.bytes()).contains(&client.1));
 }

@@ -16,7 +16,7 @@ use crate::selection::Selector;
 const PARTS: usize = 64;
 
 /// The result of one round.
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Round {
     /// There was nothing to do.
     Idle,
@@ -44,7 +44,7 @@ pub(crate) fn round(hub: &Inner) -> Round {
     read_for(hub, readers)
 }
 
-fn read_for(hub: &Inner, mut readers: Vec<Reader>) -> Round {
+fn read_for(hub: &Inner, readers: Vec<Reader>) -> Round {
     let Some(from) = readers.iter().map(|reader| reader.next).min() else { return Round::Done };
     let mut index = Index::default();
     for (number, reader) in readers.iter().enumerate() {
@@ -61,15 +61,9 @@ fn read_for(hub: &Inner, mut readers: Vec<Reader>) -> Round {
             cancel_compacted(hub, &readers);
             Round::Done
         }
-        // Find the watchers that need the bad row, so that the others can continue.
-        Err(error) if error.is_unreadable() && readers.len() > 1 => {
-            let others = readers.split_off(readers.len() / 2);
-            read_for(hub, readers).max(read_for(hub, others))
-        }
         Err(error) if error.is_unreadable() => {
-            warn!(%error, revision = from, "could not read the history for a watcher, which is canceled");
-            let (reason, current) = (format!("etcdserver: {error}"), hub.store.revision());
-            hub.locked(|core| core.fail(readers[0].key, reason, current));
+            warn!(%error, revision = from, "could not read the history for watchers, whose streams end");
+            hub.locked(|core| readers.iter().for_each(|reader| core.fail(reader.key)));
             Round::Done
         }
         Err(error) => {

@@ -23,6 +23,9 @@ pub enum End {
     /// The consumer sends requests faster than it reads the responses.
     #[error("too many responses are waiting in the stream")]
     Overflow,
+    /// The storage cannot give the events that a watcher needs. The consumer should continue with another copy of it.
+    #[error("the history cannot be read")]
+    Unreadable,
 }
 
 /// The maximum content of a queue.

@@ -33,7 +33,7 @@ pub enum Response {
         /// Revision of the store.
         revision: i64,
     },
-    /// A watcher has ended, because its events cannot be read, or it has no permission for its keys any more: see
+    /// A watcher has ended, because it has no permission for its keys any more: see
     /// [`Stream::cancel_unauthorized`](crate::Stream::cancel_unauthorized).
     Revoked {
         /// The watcher.

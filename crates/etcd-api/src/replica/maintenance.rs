@@ -64,6 +64,6 @@ pub trait SnapshotSource: Send + 'static {
     /// Writes the database. Blocks.
     ///
     /// # Errors
-    /// If the database cannot be read, or if `out` returns an error.
+    /// If the database cannot be read, or if `out` returns an error. If it wraps an [`Error`], the client gets that.
     fn write_to(&self, out: &mut dyn io::Write) -> io::Result<()>;
 }

@@ -54,7 +54,9 @@ fn send(source: &dyn SnapshotSource, sink: &Sink) -> Result<(), Error> {
     let written = source.write_to(&mut chunks);
     let finished = match (chunks.refused.take(), written) {
         (Some(error), _) => Err(error),
-        (None, Err(error)) => Err(Error::Unknown(format!("etcdserver: {error}").into())),
+        (None, Err(error)) => Err(error
+            .downcast()
+            .unwrap_or_else(|error| Error::Unknown(format!("etcdserver: {error}").into()))),
         (None, Ok(())) => chunks.finish(),
     };
     match &finished {

@@ -6,7 +6,8 @@ use std::time::Instant;
 use etcd_api::SnapshotSource;
 use etcd_snapshot::{BoltFile, CopyError};
 use etcd_storage::Snapshot;
-use etcd_telemetry::with_causes;
+
+use crate::errors::storage_error;
 
 /// A backup in the format of Go's etcd.
 pub(crate) struct Backup {
@@ -35,7 +36,7 @@ impl SnapshotSource for Backup {
 
     fn write_to(&self, out: &mut dyn io::Write) -> io::Result<()> {
         let started = Instant::now();
-        self.planned.write_to(out).map_err(|error| io::Error::other(with_causes(&error)))?;
+        self.planned.write_to(out).map_err(|error| io::Error::other(storage_error(error)))?;
         self.snapshot.note_sent(started.elapsed());
         Ok(())
     }

@@ -17,7 +17,7 @@ use etcd_storage::{Bucket, DefragmentError, Defragmented, Storage};
 use etcd_telemetry::with_causes;
 use tracing::{info, warn};
 
-use crate::errors::{range_error, unexpected};
+use crate::errors::{range_error, storage_error, unexpected};
 use crate::quota::limit::Quota;
 use crate::replica::ServerReplica;
 use crate::replica::backup::Backup;
@@ -108,7 +108,7 @@ impl Maintenance for ServerReplica {
     async fn hash(&self) -> Result<u32, Error> {
         let storage = self.0.storage.clone();
         let begun = Instant::now();
-        let hash = move || storage.snapshot().map_err(internal)?.hash(is_own).map_err(internal);
+        let hash = move || storage.snapshot().map_err(storage_error)?.hash(is_own).map_err(storage_error);
         let hash = tokio::task::spawn_blocking(hash).await.map_err(|_| Error::Stopped)??;
         self.0.hash_times.database.observe(begun.elapsed());
         Ok(hash)
@@ -126,7 +126,7 @@ impl Maintenance for ServerReplica {
             }
             Err(error) => {
                 warn!(error = with_causes(&error), "failed to defragment");
-                Err(internal(error))
+                Err(storage_error(error))
             }
         }
     }
@@ -135,8 +135,8 @@ impl Maintenance for ServerReplica {
         let storage = self.0.storage.clone();
         let version = storage_version(self.0.log.cluster.get().version());
         let pin = move || -> Result<Box<dyn SnapshotSource>, Error> {
-            let snapshot = storage.snapshot().map_err(internal)?;
-            Ok(Box::new(Backup::plan(snapshot, version).map_err(internal)?))
+            let snapshot = storage.snapshot().map_err(storage_error)?;
+            Ok(Box::new(Backup::plan(snapshot, version).map_err(storage_error)?))
         };
         tokio::task::spawn_blocking(pin).await.map_err(|_| Error::Stopped)?
     }
@@ -150,7 +150,7 @@ impl Maintenance for ServerReplica {
             let _held = permit;
             store.usage(&request, || !sender.is_closed()).map_err(|error| match error {
                 UsageError::Range(error) => range_error(error),
-                other => internal(other),
+                other => storage_error(other),
             })
         };
         tokio::task::spawn_blocking(count).await.map_err(|_| Error::Stopped)?
@@ -199,8 +199,4 @@ fn defragment_in_turn(storage: &Storage) -> Result<Defragmented, DefragmentError
 /// Returns whether a row differs between members with the same data. The hash omits it.
 fn is_own(bucket: Bucket, key: &[u8]) -> bool {
     bucket == Bucket::META && key == b"term"
-}
-
-fn internal(error: impl std::error::Error) -> Error {
-    Error::Unknown(format!("etcdserver: {}", with_causes(&error)).into())
 }

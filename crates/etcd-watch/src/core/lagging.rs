@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{Core, State, events_response};
-use crate::outbox::Pushed;
+use crate::outbox::{End, Pushed};
 use crate::ready::Key;
 use crate::response::Response;
 use crate::selection::Selected;
@@ -117,12 +117,11 @@ impl Core {
         self.remove(key.slot);
     }
 
-    /// Ends a watcher whose next events cannot be read.
-    pub(crate) fn fail(&mut self, key: Key, reason: String, current: i64) {
-        let Some(watcher) = self.get_mut(key) else { return };
-        let (stream, id) = (watcher.stream, watcher.spec.id);
-        self.remove(key.slot);
-        self.respond(stream, Response::Revoked { id, reason: reason.into(), revision: current });
+    /// Ends the stream of a watcher whose next events cannot be read. The watcher stays behind, so that no progress
+    /// notification skips these events.
+    pub(crate) fn fail(&mut self, key: Key) {
+        let Some(stream) = self.get_mut(key).map(|watcher| watcher.stream) else { return };
+        self.wakers.extend(self.streams[stream].outbox.end(End::Unreadable));
     }
 
     fn park(&mut self, key: Key) {

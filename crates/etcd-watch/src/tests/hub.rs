@@ -413,3 +413,20 @@ fn the_thread_catches_up_and_wakes_the_consumer() {
     }
     assert_eq!(seen, ["0 created at 2", "0@2 a="]);
 }
+
+#[test]
+fn a_stream_ends_if_its_history_cannot_be_read() {
+    let mut fixture = Fixture::new(Options::default());
+    fixture.commit(&[("a", Some("1"))]);
+    let stream = fixture.hub.stream();
+    stream.watch(from(1, key("a"))).unwrap();
+    stream.request_progress_all();
+    fixture.storage.mark_corrupt(etcd_storage::Corruption::new("db", "damage"));
+    fixture.catch_up();
+    assert_eq!(shown(&stream), "0 created at 2");
+    let polled = stream.poll_batch(&mut Context::from_waker(Waker::noop()), &mut Default::default());
+    assert_eq!(polled, std::task::Poll::Ready(Err(End::Unreadable)));
+    drop(stream);
+    fixture.catch_up();
+    assert_eq!(fixture.hub.stats().watchers, 0);
+}

@@ -13,6 +13,7 @@ use tonic::Status;
 
 use super::Session;
 use super::fragment::split;
+use crate::Error;
 
 /// Field numbers of `etcdserverpb.WatchResponse`.
 const HEADER: u32 = 1;
@@ -93,7 +94,7 @@ impl<'a> Encoder<'a> {
     fn check(&self, events: &Events) -> Result<(), Status> {
         let mut with_previous = events.events.iter().take_while(|_| events.previous);
         let checked = with_previous.try_for_each(|event| event.check_previous(self.session.stream.store()));
-        checked.map_err(|error| Status::unavailable(format!("etcdserver: {error}")))
+        checked.map_err(|_| Error::StorageFailed.into())
     }
 
     /// Appends the frame of a message with some of the events.

@@ -262,6 +262,7 @@ fn rejection(error: &Error) -> Cow<'static, str> {
 fn end_status(end: End) -> Status {
     match end {
         End::Overflow => Error::TooManyRequests.into(),
+        End::Unreadable => Error::StorageFailed.into(),
         _ => Error::Stopped.into(),
     }
 }
