@@ -12,7 +12,8 @@ use etcd_storage::Bucket;
 
 use crate::{CopyError, Rows};
 
-/// The name of the file. It has one line, the text of a [`Timeline`].
+/// The name of the file. It has a line with the text of a [`Timeline`], and one with its checksum, which older
+/// releases have not written. With one wrong digit, all peers would refuse the member.
 const FILE: &str = "timeline";
 
 /// Reads the timeline of the database in `snap_dir`. Without a file, it is unknown.
@@ -22,9 +23,10 @@ const FILE: &str = "timeline";
 pub fn read_timeline(snap_dir: &Path) -> Result<Timeline, FileError> {
     let path = snap_dir.join(FILE);
     let Some(text) = etcd_files::read_text(&path)? else { return Ok(Timeline::default()) };
-    text.trim_end()
-        .parse()
-        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    let timeline = text.lines().next().and_then(|line| line.parse().ok());
+    let timeline = timeline.filter(|timeline| text == encode(*timeline) || text == format!("{timeline}\n"));
+    timeline
+        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is corrupt"))
         .at("read", &path)
 }
 
@@ -37,7 +39,11 @@ pub fn write_timeline(snap_dir: &Path, timeline: Timeline) -> Result<(), FileErr
     if timeline == Timeline::default() {
         return etcd_files::remove_durably(&path);
     }
-    etcd_files::replace(&path, format!("{timeline}\n").as_bytes())
+    etcd_files::replace(&path, encode(timeline).as_bytes())
+}
+
+fn encode(timeline: Timeline) -> String {
+    format!("{timeline}\ncrc32c {:08x}\n", crc32c::crc32c(timeline.to_string().as_bytes()))
 }
 
 /// Returns the origin of a cluster that is restored from `backup`, with its revision increased by `bump`.
@@ -119,5 +125,23 @@ mod tests {
         assert_eq!(fs::read_dir(snap_dir).unwrap().count(), 0);
         fs::write(snap_dir.join(FILE), "damaged").unwrap();
         assert_eq!(read_timeline(snap_dir).unwrap_err().kind(), io::ErrorKind::InvalidData);
+    }
+
+    #[test]
+    fn a_changed_or_cut_file_never_gives_another_timeline() {
+        let directory = tempfile::tempdir().unwrap();
+        let read = |bytes: &[u8]| {
+            fs::write(directory.path().join(FILE), bytes).unwrap();
+            read_timeline(directory.path()).ok()
+        };
+        let timeline = "12/ab".parse().unwrap();
+        assert_eq!(read(b"12/ab\n"), Some(timeline), "the file of an older release");
+        let whole = encode(timeline).into_bytes();
+        for bit in 0..whole.len() * 8 {
+            let mut changed = whole.clone();
+            changed[bit / 8] ^= 1 << (bit % 8);
+            assert_eq!(read(&changed), None, "{bit}");
+            assert!(read(&whole[..bit / 8]).is_none_or(|found| found == timeline), "{bit}");
+        }
     }
 }

@@ -16,7 +16,7 @@ const FILE: &str = "member/snap/timeline";
 fn timeline(spec: &etcd_testkit::MemberSpec) -> String {
     let id = wait_until("a timeline", DEADLINE, || {
         let text = fs::read_to_string(spec.data_dir.join(FILE)).map_err(|error| error.to_string())?;
-        match text.trim_end().split_once('/') {
+        match text.lines().next().unwrap_or_default().split_once('/') {
             Some((_, id)) if !id.is_empty() => Ok(id.to_owned()),
             _ => Err(text),
         }
