@@ -52,6 +52,11 @@ impl Member {
     pub fn is_started(&self) -> bool {
         !self.name.is_empty()
     }
+
+    /// Returns whether the member has published its client URLs. Unlike a name, this proves that a founder has run.
+    pub fn has_published(&self) -> bool {
+        !self.client_urls.is_empty()
+    }
 }
 
 impl fmt::Display for Member {
