@@ -13,6 +13,7 @@
 //! - [`Transport::send`] never blocks. If a queue is full, the message is dropped and reported. Raft repeats
 //!   important messages.
 //! - Messages on the same stream arrive in order, or the stream is closed. Lost messages are reported.
+//! - If the node has a [`Gate`], no message is exchanged with a peer before it has passed.
 //! - If several messages are waiting when a stream wakes up, they are written at once.
 //! - All queues, bodies, headers and waiting times are limited, see [`Options`] and [`port_options`].
 //! - Invalid data from outside leads to an error response or a closed connection, never to a panic.
@@ -30,6 +31,8 @@
 //!
 //! A process that is not a member yet uses [`PeerClient`] to ask members about their cluster.
 //! [`AutopilotClient`] and [`autopilot_routes`] carry the requests of `etcd-autopilot`, which Go's etcd does not have.
+//! Neither does it have those of a repair: [`PeerClient::request_database`], [`donor_routes`] and
+//! [`Transport::repair_router`].
 //!
 //! # Encoding a stream
 //! ```
@@ -63,6 +66,7 @@ mod background;
 mod blocking;
 mod client;
 mod exchange;
+mod gate;
 mod handlers;
 mod hash_kv;
 mod leases;
@@ -72,6 +76,7 @@ mod pace;
 mod port;
 mod promote;
 mod rate;
+mod repair;
 mod same_cluster;
 mod shared;
 mod timeline;
@@ -82,6 +87,7 @@ mod version;
 pub use autopilot::{AutopilotClient, AutopilotNode, autopilot_routes};
 pub use client::{FetchError, PeerClient, Versions};
 pub use codec::{DecodeError, Decoder, Encoder, StreamKind};
+pub use gate::{Gate, PROCESS_PATH};
 pub use hash_kv::{HASH_KV_PATH, HashKvError, HashKvHeader, HashKvReply, PeerHashKvRequest};
 pub use identity::Identity;
 pub use leases::{LeaderLeaseError, LeaseClient, LeaseNode, LeaseRequestError, lease_routes};
@@ -90,6 +96,7 @@ pub use options::Options;
 pub use peer::{PeerFailure, PeerStatus};
 pub use port::port_options;
 pub use promote::{PROMOTE_PATH, PromoteError};
+pub use repair::{DonorNode, donor_routes};
 pub use same_cluster::only_for_cluster;
 pub use timeline::TIMELINE_PATH;
 pub use traffic::{Appends, SendStats};

@@ -7,6 +7,8 @@ use async_trait::async_trait;
 use etcd_membership::{ClusterId, Member, MemberId, Timeline};
 use etcd_proto::raftpb::Message;
 
+use crate::Gate;
+
 /// The node did not accept messages.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -37,6 +39,11 @@ pub trait Node: Send + Sync + 'static {
     /// Called for each batch of messages, because it may become known while a stream is open.
     fn timeline(&self) -> Timeline {
         Timeline::default()
+    }
+
+    /// Returns the gate through which all messages must pass. It must always be the same one.
+    fn gate(&self) -> Option<&Gate> {
+        None
     }
 
     /// Reports that a message to this peer was lost.

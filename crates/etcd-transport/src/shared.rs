@@ -17,7 +17,7 @@ use crate::{Identity, Node, Options};
 
 pub(crate) struct Shared {
     pub(crate) identity: Identity,
-    /// The result of [`Identity::request_headers`].
+    /// The headers of all requests.
     pub(crate) headers: HeaderMap,
     pub(crate) node: Arc<dyn Node>,
     pub(crate) options: Options,
@@ -35,8 +35,12 @@ pub(crate) struct Shared {
 impl Shared {
     pub(crate) fn new(identity: Identity, node: Arc<dyn Node>, options: Options, metrics: Metrics) -> Self {
         let options = options.with_minimums();
+        let mut headers = identity.request_headers();
+        if node.gate().is_some() {
+            crate::gate::mark(&mut headers);
+        }
         Self {
-            headers: identity.request_headers(),
+            headers,
             snapshot_sends: Arc::new(Semaphore::new(options.snapshot_sends)),
             identity,
             node,

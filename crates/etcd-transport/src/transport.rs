@@ -140,6 +140,11 @@ impl Transport {
         }
     }
 
+    /// Sends the floors of the [`Gate`](crate::Gate) to each connected peer that lacks the newest ones. Returns at once.
+    pub fn share_floors(&self) {
+        self.inner.peers().members.values().for_each(|peer| peer.share_floors());
+    }
+
     /// Returns the state of all peers, ordered by id.
     pub fn peer_status(&self) -> Vec<PeerStatus> {
         let mut status: Vec<PeerStatus> =
@@ -186,8 +191,13 @@ impl Inner {
         self.peers.read().members.get(&id.get()).map(Arc::clone)
     }
 
+    pub(crate) fn peer_or_remote(&self, id: MemberId) -> Option<Arc<Peer>> {
+        let peers = self.peers.read();
+        peers.members.get(&id.get()).or_else(|| peers.remotes.get(&id.get())).map(Arc::clone)
+    }
+
     pub(crate) fn add_remote(&self, id: MemberId, urls: &[String]) -> Result<(), UrlError> {
-        if self.knows(id) {
+        if self.peer_or_remote(id).is_some() {
             return Ok(());
         }
         let urls = PeerUrl::parse_all(urls)?;
@@ -204,11 +214,6 @@ impl Inner {
         let remote = Peer::start(Arc::clone(&self.shared), id, urls, Role::Remote);
         peers.remotes.insert(id.get(), remote);
         Ok(())
-    }
-
-    fn knows(&self, id: MemberId) -> bool {
-        let peers = self.peers.read();
-        peers.members.contains_key(&id.get()) || peers.remotes.contains_key(&id.get())
     }
 
     fn stop(&self) {

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use bytes::{Bytes, BytesMut};
@@ -41,9 +42,10 @@ pub(super) async fn receive(State(port): State<Arc<Port>>, request: Request) -> 
 }
 
 async fn take(port: &Port, request: Request, share: &Share) -> Result<Response, Refused> {
-    port.note_sender(request.headers());
+    let (head, body) = request.into_parts();
+    port.note_sender(&head.headers);
     let shared = &port.inner.shared;
-    let body = read(request, &shared.options, share).await?;
+    let body = read(body, &shared.options, share).await?;
     let size = body.len() as u64;
     let message = Message::decode(body)
         .map_err(|_| refused(StatusCode::BAD_REQUEST, "error unmarshalling raft message"))?;
@@ -52,6 +54,7 @@ async fn take(port: &Port, request: Request, share: &Share) -> Result<Response, 
         peer.metrics().received_bytes.inc_by(size);
     }
     port.accept(&message)?;
+    port.admit(&head.headers, &message).await?;
     if message.r#type == MessageType::MsgApp as i32 {
         shared.received_appends.note(1, size, std::time::Instant::now());
     }
@@ -62,8 +65,8 @@ async fn take(port: &Port, request: Request, share: &Share) -> Result<Response, 
 }
 
 /// Reads the whole message and adds its bytes to `share`.
-async fn read(request: Request, options: &Options, share: &Share) -> Result<Bytes, Refused> {
-    let mut incoming = Incoming::new(request.into_body(), options.request_timeout);
+async fn read(body: Body, options: &Options, share: &Share) -> Result<Bytes, Refused> {
+    let mut incoming = Incoming::new(body, options.request_timeout);
     let mut body = BytesMut::new();
     let whole = async {
         while incoming.read(&mut body, options.max_message_bytes, share).await? {}

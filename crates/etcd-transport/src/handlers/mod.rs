@@ -3,6 +3,7 @@
 //! # Source
 //! etcd `server/etcdserver/api/rafthttp/http.go` and `server/etcdserver/api/etcdhttp/peer.go`.
 
+mod floors;
 mod incoming;
 mod info;
 mod message;
@@ -23,7 +24,9 @@ use etcd_membership::MemberId;
 use http::header::{ALLOW, CONTENT_TYPE, HeaderName};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 
+use crate::gate::FLOORS_PATH;
 use crate::identity::{CLUSTER_ID, PEER_URLS, SERVER_FROM, insert, text};
+use crate::repair::DATABASE_PATH;
 use crate::timeline;
 use crate::transport::Inner;
 use crate::version::compatible;
@@ -46,21 +49,34 @@ pub(crate) struct Port {
 }
 
 pub(crate) fn router(inner: Arc<Inner>) -> Router {
-    let options = &inner.shared.options;
-    let posts = FairLimit::new(options.max_post_bytes, STALL);
-    let snapshots = FairLimit::new(options.snapshot_receives, STALL);
     Router::new()
         .route("/raft", any(message::receive))
         .route("/raft/stream/{*rest}", any(stream::open))
         .route("/raft/snapshot", any(snapshot::receive))
+        .route(FLOORS_PATH, any(floors::exchange))
         .route("/raft/probing", any(info::probing))
         .route("/members", any(info::members))
         .route("/version", any(info::version))
         .fallback(async || error(StatusCode::NOT_FOUND, "404 page not found"))
-        .with_state(Arc::new(Port { inner, posts, snapshots }))
+        .with_state(Port::new(inner))
+}
+
+pub(crate) fn repair_router(inner: Arc<Inner>) -> Router {
+    Router::new()
+        .route(DATABASE_PATH, any(snapshot::receive))
+        .route("/raft/probing", any(info::probing))
+        .fallback(async || error(StatusCode::SERVICE_UNAVAILABLE, "this member is being repaired"))
+        .with_state(Port::new(inner))
 }
 
 impl Port {
+    fn new(inner: Arc<Inner>) -> Arc<Self> {
+        let options = &inner.shared.options;
+        let posts = FairLimit::new(options.max_post_bytes, STALL);
+        let snapshots = FairLimit::new(options.snapshot_receives, STALL);
+        Arc::new(Self { inner, posts, snapshots })
+    }
+
     /// Rejects a request with another method.
     fn allow(method: &Method, allowed: &Method) -> Result<(), Refused> {
         if method == allowed {

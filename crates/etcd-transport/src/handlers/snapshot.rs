@@ -65,8 +65,9 @@ async fn take(
     held: &Share,
     database: &Share,
 ) -> Result<Response, Refused> {
-    port.note_sender(request.headers());
-    let mut incoming = Incoming::new(request.into_body(), port.inner.shared.options.snapshot_stall);
+    let (head, body) = request.into_parts();
+    port.note_sender(&head.headers);
+    let mut incoming = Incoming::new(body, port.inner.shared.options.snapshot_stall);
     let limit = MESSAGE_LIMIT.min(port.inner.shared.options.max_message_bytes);
     let (message, rest) = read_message(&mut incoming, limit, held).await.map_err(|reason| {
         refused(StatusCode::BAD_REQUEST, &format!("failed to decode raft message ({reason})"))
@@ -75,6 +76,7 @@ async fn take(
         return Err(refused(StatusCode::BAD_REQUEST, "wrong raft message type"));
     }
     port.accept(&message)?;
+    port.admit(&head.headers, &message).await?;
     database.grow(1).map_err(|_full| refused(StatusCode::SERVICE_UNAVAILABLE, TOO_MANY))?;
     let peer_id = etcd_membership::MemberId::new(message.from);
     let index =

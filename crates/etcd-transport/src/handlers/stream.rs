@@ -13,7 +13,7 @@ use super::{Port, Refused, refused};
 use crate::codec::StreamKind;
 use crate::identity::{RAFT_TO, SERVER_VERSION, insert, text};
 use crate::peer::StreamBody;
-use crate::timeline;
+use crate::{gate, timeline};
 
 /// # Source
 /// etcd `server/etcdserver/api/rafthttp/http.go`, `streamHandler`.
@@ -24,6 +24,9 @@ pub(super) async fn open(State(port): State<Arc<Port>>, request: Request) -> Res
     let mut response = handle(&port, &request).unwrap_or_else(|refused| *refused);
     insert(response.headers_mut(), SERVER_VERSION, &port.inner.shared.identity.server_version);
     timeline::add(response.headers_mut(), port.inner.shared.node.timeline());
+    if port.inner.shared.node.gate().is_some() {
+        gate::mark(response.headers_mut());
+    }
     port.identified(response)
 }
 
@@ -46,6 +49,7 @@ fn handle(port: &Port, request: &Request) -> Result<Response, Refused> {
         warn!(peer_id = %from, wanted = to, "ignored streaming request; ID mismatch");
         return Err(refused(StatusCode::PRECONDITION_FAILED, "to field mismatch"));
     }
+    peer.meet(headers);
     match StreamBody::attach(peer, kind, timeline::of(headers)) {
         Some(body) => Ok(Response::new(Body::new(body))),
         None => Err(refused(StatusCode::NOT_FOUND, "error sender not found")),

@@ -1,5 +1,6 @@
 //! One peer: its streams, its separate requests, and the choice between them for each message.
 
+mod floors;
 mod outbox;
 mod pipeline;
 mod probe;
@@ -19,6 +20,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, info};
 
+use self::floors::Sharing;
 use self::outbox::{Outbox, Pushed};
 use self::status::Status;
 use crate::codec::StreamKind;
@@ -50,6 +52,7 @@ pub(crate) struct Peer {
     status: Status,
     metrics: PeerMetrics,
     sending: SendingLog,
+    sharing: Sharing,
     msgapp: Outbox,
     message: Outbox,
     pipeline: mpsc::Sender<Message>,
@@ -72,6 +75,7 @@ impl Peer {
             status: Status::new(id, metrics.clone()),
             metrics,
             sending: SendingLog::default(),
+            sharing: Sharing::default(),
             msgapp: Outbox::new(options.stream_queue, options.stream_queue_bytes),
             message: Outbox::new(options.stream_queue, options.stream_queue_bytes),
             pipeline,
@@ -83,6 +87,9 @@ impl Peer {
         let posts = Arc::new(tokio::sync::Mutex::new(posts));
         for _ in 0..peer.options().pipeline_workers {
             peer.spawn(pipeline::work(Arc::clone(&peer), Arc::clone(&posts)));
+        }
+        if let Some(gate) = peer.node().gate() {
+            peer.spawn(floors::run(Arc::clone(&peer), gate.clone()));
         }
         if role == Role::Peer {
             for kind in [StreamKind::MsgApp, StreamKind::Message] {
@@ -102,9 +109,9 @@ impl Peer {
         let kind = message.r#type;
         let snapshot = kind == MessageType::MsgSnap as i32;
         let append = kind == MessageType::MsgApp as i32;
+        let mut pushed = if self.may_send(&message) { Pushed::Inactive } else { Pushed::Full };
         let mut message = Some(message);
-        let mut pushed = Pushed::Inactive;
-        if append {
+        if pushed == Pushed::Inactive && append {
             pushed = self.msgapp.push(&mut message);
         }
         if pushed == Pushed::Inactive && !snapshot {
@@ -136,11 +143,16 @@ impl Peer {
 
     /// Sends a message followed by a database, in a separate task.
     pub(crate) fn send_snapshot(self: &Arc<Self>, message: Message, source: Box<dyn SnapshotSource>) {
-        if self.snapshot.swap(true, Ordering::AcqRel) {
+        if !self.may_send(&message) || self.snapshot.swap(true, Ordering::AcqRel) {
             self.node().report_snapshot(self.id, false);
             return;
         }
         self.spawn(snapshot::send(snapshot::Outcome::new(Arc::clone(self)), message, source));
+    }
+
+    /// Sends a database for a repair, in a separate task. It is no message of Raft, so it needs no gate.
+    pub(crate) fn send_database(self: &Arc<Self>, message: Message, source: Box<dyn SnapshotSource>) {
+        self.spawn(snapshot::send_for_repair(Arc::clone(self), message, source));
     }
 
     pub(crate) fn update(&self, urls: Vec<PeerUrl>) {

@@ -20,7 +20,7 @@ use super::Peer;
 use super::rejection_log::{Next, RejectionLog, is_refused};
 use crate::codec::{DecodeError, Decoder, StreamKind};
 use crate::exchange::{Exchange, ExchangeError, describe_error, request};
-use crate::identity::RAFT_TO;
+use crate::identity::{CLUSTER_ID, RAFT_TO, text};
 use crate::node::ReceiveError;
 use crate::timeline;
 use crate::url::PeerUrl;
@@ -51,12 +51,17 @@ enum ReadError {
 pub(super) async fn run(peer: Arc<Peer>, kind: StreamKind) {
     let mut refusals = RejectionLog::default();
     loop {
+        // The copy of a member would take the stream away from its original.
+        if let Some(gate) = peer.node().gate() {
+            gate.unlocked().await;
+        }
         let url = peer.urls.pick();
         let stream = open(&peer, kind, &url).await;
         peer.metrics.timeline_mismatch.set(matches!(stream, Err(ExchangeError::TimelineMismatch)).into());
         match stream {
             Ok(mut stream) => {
                 peer.status.activate();
+                peer.reconnected();
                 info!(peer_id = %peer.id, stream = kind.name(), url = %url, "established TCP streaming connection with remote peer");
                 let opened = Instant::now();
                 let error = stream.pump(&peer).await;
@@ -94,6 +99,12 @@ async fn open(peer: &Peer, kind: StreamKind, url: &PeerUrl) -> Result<Stream, Ex
     crate::identity::insert(request.headers_mut(), RAFT_TO, &peer.id.to_string());
     let patience = peer.options().read_timeout;
     let response = timeout(patience, exchange.send(request)).await.map_err(|_| ExchangeError::Timeout)??;
+    // A peer that does not know this member yet must still get its messages. Only members send a cluster id.
+    if matches!(response.status(), StatusCode::OK | StatusCode::NOT_FOUND)
+        && text(response.headers(), &CLUSTER_ID) == Some(&peer.shared.identity.cluster.to_string())
+    {
+        peer.meet(response.headers());
+    }
     if response.status() != StatusCode::OK {
         let error = timeout(patience, exchange.rejection(response)).await;
         return Err(error.unwrap_or(ExchangeError::Timeout));
@@ -148,7 +159,7 @@ impl Stream {
             if peer.node().timeline().conflicts_with(self.timeline) {
                 return ReadError::TimelineMismatch;
             }
-            if !messages.is_empty() {
+            if !messages.is_empty() && peer.admits(&messages).await {
                 if self.kind == StreamKind::MsgApp {
                     peer.shared.received_appends.note(messages.len() as u64, received, Instant::now());
                 }

@@ -6,6 +6,7 @@ mod abuse;
 mod autopilot;
 mod client;
 mod delivery;
+mod floors;
 mod go_peer;
 mod handshake;
 mod leases;

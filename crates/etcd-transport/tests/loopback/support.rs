@@ -11,7 +11,7 @@ use bytes::Bytes;
 use etcd_http::{Routes, Workers, serve};
 use etcd_membership::{ClusterId, Member, MemberId, Timeline};
 use etcd_proto::raftpb::{Entry, Message, MessageType, Snapshot, SnapshotMetadata};
-use etcd_transport::{Identity, Node, Options, ReceiveError, Transport, port_options};
+use etcd_transport::{Gate, Identity, Node, Options, ReceiveError, Transport, port_options};
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
@@ -20,7 +20,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 pub(crate) const CLUSTER: ClusterId = ClusterId::new(0x1000);
-const DEADLINE: Duration = Duration::from_secs(20);
+pub(crate) const DEADLINE: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
 pub(crate) struct Notes {
@@ -44,6 +44,7 @@ pub(crate) struct Recorder {
     pub(crate) blocked: Mutex<bool>,
     /// If set, storing a database fails after this many bytes.
     pub(crate) store_limit: Mutex<Option<u64>>,
+    gate: Option<Gate>,
     changed: Notify,
 }
 
@@ -103,6 +104,10 @@ impl Node for Recorder {
 
     fn timeline(&self) -> Timeline {
         *self.timeline.lock()
+    }
+
+    fn gate(&self) -> Option<&Gate> {
+        self.gate.as_ref()
     }
 
     fn report_unreachable(&self, id: MemberId) {
@@ -189,6 +194,7 @@ pub(crate) struct Setup {
     pub(crate) address: SocketAddr,
     pub(crate) options: Options,
     pub(crate) port: etcd_http::Options,
+    pub(crate) gate: Option<Gate>,
 }
 
 impl Setup {
@@ -199,6 +205,7 @@ impl Setup {
             address: "127.0.0.1:0".parse().unwrap(),
             options: Options { snapshot_retry: Duration::from_millis(1), ..Options::default() },
             port: port_options(),
+            gate: None,
         }
     }
 
@@ -215,7 +222,7 @@ impl Setup {
                 Some(_) => format!("https://{address}"),
             }],
         };
-        let node = Arc::new(Recorder::default());
+        let node = Arc::new(Recorder { gate: self.gate, ..Recorder::default() });
         let mut registry = Registry::default();
         let transport =
             Transport::new(identity, Arc::clone(&node) as Arc<dyn Node>, self.options, &mut registry);
