@@ -8,6 +8,7 @@ use tokio::time::Instant;
 
 use crate::compare::{CompareError, HostResolver, same_urls};
 use crate::error::BootstrapError;
+use crate::first_start;
 use crate::options::{InitialCluster, Mode, Options};
 use crate::peers::{FetchError, PeerProbe, cluster_versions, fetch_cluster, is_downgrading};
 use crate::start::{check_duplicates, local_member, own_urls};
@@ -36,6 +37,7 @@ pub(crate) async fn existing_cluster(
     let running = wait_for("a member of the running cluster", START_LIMIT, may_pass, fetch).await;
     let running = running.map_err(BootstrapError::unreachable)?;
     let local_id = find_local(options, &expected, local, &running, resolver).await?;
+    first_start::check(probe, &running, local_id).await?;
     let versions = cluster_versions(probe, &running, local_id, options.version_limit).await;
     let downgrading = is_downgrading(probe, &running, local_id, options.version_limit).await;
     let is_decided = |version: &&ClusterVersion| **version != ClusterVersion::MIN;

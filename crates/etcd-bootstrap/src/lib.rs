@@ -28,6 +28,7 @@
 
 mod compare;
 mod error;
+mod first_start;
 mod join;
 mod mechanism;
 mod options;
@@ -46,8 +47,8 @@ use etcd_membership::UrlsMap;
 
 /// Finds the cluster of a member that has no data.
 ///
-/// Maximum duration: 30 s for all name look-ups together; for each other peer URL, 1 s when starting a
-/// cluster and 10 s when joining one, which is repeated for 30 s. Waiting for registrations with a discovery
+/// Maximum duration: 30 s for all name look-ups together; 1 s for asking whether this member has run before; when
+/// joining, 10 s for each other peer URL, which is repeated for 30 s. Waiting for registrations with a discovery
 /// service has no limit.
 /// Cancel safety: this member's state is not changed, but a discovery service keeps the registration.
 ///
@@ -62,7 +63,7 @@ pub async fn resolve(
 ) -> Result<InitialCluster, BootstrapError> {
     match (&options.mechanism, options.mechanism.token()) {
         (_, Some(_)) if options.mode == Mode::Join => Err(BootstrapError::DiscoveryWhileJoining),
-        (_, Some(token)) => mechanism::discover(options, token).await,
+        (_, Some(token)) => mechanism::discover(options, token, probe).await,
         (Mechanism::Dns { options: records, resolver }, _) => {
             let found = etcd_dns::find_members(records, resolver).await;
             let map = found.map_err(|cause| BootstrapError::Dns { cause })?.members;

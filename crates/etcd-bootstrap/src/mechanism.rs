@@ -6,7 +6,9 @@ use etcd_net::Resolver;
 use tracing::{error, info, warn};
 
 use crate::error::BootstrapError;
+use crate::first_start;
 use crate::options::{InitialCluster, Mode, Options};
+use crate::peers::PeerProbe;
 use crate::start::local_member;
 
 /// The source of the list of members.
@@ -44,7 +46,11 @@ impl Mechanism {
 ///
 /// # Source
 /// etcd `server/etcdserver/bootstrap.go`, `bootstrapNewClusterNoWAL`.
-pub(crate) async fn discover(options: &Options, token: &str) -> Result<InitialCluster, BootstrapError> {
+pub(crate) async fn discover(
+    options: &Options,
+    token: &str,
+    probe: &impl PeerProbe,
+) -> Result<InitialCluster, BootstrapError> {
     let (name, urls) = (&options.name, &options.advertise_peer_urls);
     let found = match &options.mechanism {
         Mechanism::DiscoveryV2(service) => join_v2(service, name, urls).await,
@@ -56,16 +62,21 @@ pub(crate) async fn discover(options: &Options, token: &str) -> Result<InitialCl
         BootstrapError::Discovery { name: name.clone(), token: token.to_owned(), cause }
     })?;
     info!(initial_cluster = %found.members, "discovery joined cluster successfully");
-    cluster(options, found)
+    cluster(options, found, probe).await
 }
 
-fn cluster(options: &Options, found: DiscoveredCluster) -> Result<InitialCluster, BootstrapError> {
+async fn cluster(
+    options: &Options,
+    found: DiscoveredCluster,
+    probe: &impl PeerProbe,
+) -> Result<InitialCluster, BootstrapError> {
     let DiscoveredCluster { token, members: map, .. } = found;
     if map.has_duplicate_url() {
         return Err(BootstrapError::DuplicateDiscovered { map });
     }
     let cluster = Cluster::from_urls_map(&map, &token).map_err(|cause| BootstrapError::Ids { cause })?;
     let local = local_member(&cluster, options, &map)?;
+    first_start::check(probe, &cluster, local.id).await?;
     Ok(InitialCluster::new(&cluster, local.id, Mode::New, None))
 }
 

@@ -1,18 +1,15 @@
 //! Starts a new cluster together with the other members of `--initial-cluster`.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use etcd_membership::{Cluster, Member, Urls, UrlsMap};
 use tokio::time::Instant;
 
 use crate::compare::{HostResolver, same_urls};
 use crate::error::BootstrapError;
+use crate::first_start;
 use crate::options::{InitialCluster, Mode, Options};
-use crate::peers::{PeerProbe, fetch_cluster};
-
-/// Maximum duration of a request to other members that may already know this one, for each URL.
-const PROBE_LIMIT: Duration = Duration::from_secs(1);
+use crate::peers::PeerProbe;
 
 /// # Source
 /// etcd `server/etcdserver/bootstrap.go`, `bootstrapNewClusterNoWAL`; `server/config/config.go`, `VerifyBootstrap`.
@@ -28,13 +25,7 @@ pub(crate) async fn new_cluster(
     let cluster =
         Cluster::from_urls_map(map, &options.token).map_err(|cause| BootstrapError::Ids { cause })?;
     let local = local_member(&cluster, options, map)?;
-    let others = cluster.remote_peer_urls(&options.name);
-    if let Ok(running) = fetch_cluster(probe, &others, PROBE_LIMIT, false).await {
-        let known = running.member(local.id);
-        if known.is_some_and(|member| !member.client_urls.is_empty()) {
-            return Err(BootstrapError::AlreadyBootstrapped { id: local.id });
-        }
-    }
+    first_start::check(probe, &cluster, local.id).await?;
     Ok(InitialCluster::new(&cluster, local.id, Mode::New, None))
 }
 

@@ -46,6 +46,19 @@ async fn an_added_member_joins_with_its_assigned_id() {
     assert_eq!(joined.local_id, MemberId::new(4));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_member_that_ran_before_does_not_join_again_even_if_one_peer_lags() {
+    let lagging = running(Some("http://127.0.1.13:2380"));
+    let mut cluster = lagging.clone();
+    cluster.set_attributes(MemberId::new(4), "infra3", &["http://127.0.1.13:2379".to_owned()]);
+    let members = lagging.members().cloned().collect();
+    for peers in
+        [Peers::of(&cluster), Peers::of(&cluster).respond("http://127.0.1.10:2380", cluster.id(), members)]
+    {
+        assert_eq!(refuse(&joining("infra3", FOUR), &peers).await, "member 4 has already been bootstrapped");
+    }
+}
+
 /// etcd 3.7.1 ends at once, also if a name resolves a moment later.
 #[tokio::test(start_paused = true)]
 async fn joining_waits_for_a_member() {

@@ -199,13 +199,14 @@ async fn a_member_that_ran_before_does_not_start_again() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_probe_asks_the_others_in_order_and_not_for_long() {
+async fn the_probe_asks_all_others_at_once_and_not_for_long() {
     let options = options("infra2", THREE, "http://127.0.1.12:2380");
     let begin = Instant::now();
     let peers = Peers::default().silent("http://127.0.1.10:2380").silent("http://127.0.1.11:2380");
     resolve(&options, &peers, &Names::default()).await.unwrap();
+    peers.requests.lock().unwrap().sort();
     assert_eq!(*peers.requests.lock().unwrap(), ["http://127.0.1.10:2380", "http://127.0.1.11:2380"]);
-    assert_eq!(begin.elapsed().as_secs(), 2);
+    assert_eq!(begin.elapsed().as_secs(), 1);
 }
 
 #[test]
