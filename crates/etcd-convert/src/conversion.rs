@@ -285,7 +285,8 @@ impl Prepared {
 
     pub(crate) fn replace_database(&self) -> Result<(), ConvertError> {
         let location = &self.location;
-        // Go's etcd can begin another history without updating the timeline.
+        // Go's etcd can begin another history without updating the timeline and the floors.
+        etcd_files::remove_durably(&location.snap.join(etcd_recovery::floors::Record::FILE))?;
         etcd_snapshot::write_timeline(&location.snap, Timeline::default())?;
         fs::rename(location.new_database(), &location.database).at("replace", &location.database)?;
         Ok(sync_directory(&location.snap)?)
