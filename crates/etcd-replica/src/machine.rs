@@ -20,6 +20,7 @@ use tokio::sync::{Notify, watch};
 use tracing::{error, info, warn};
 
 use crate::auth::Authenticator;
+use crate::floors::FloorState;
 use crate::log::request_id::RequestIds;
 use crate::log::waiters::{Applied, Waiters};
 use crate::machine::slow_apply::SlowApply;
@@ -43,6 +44,7 @@ pub(crate) struct ApplyDeps {
     pub(crate) leases_changed: Arc<Notify>,
     /// The timeline, while the next request is the first one of the cluster.
     pub(crate) new_timeline: Option<Arc<TimelineState>>,
+    pub(crate) floors: FloorState,
     /// 1 while a received database replaces the current one.
     pub(crate) installing: Gauge,
 }
@@ -86,6 +88,7 @@ impl StateMachine for ReplicatedMachine {
             }
             self.observer.begun = ended;
         }
+        self.observer.deps.floors.follow_members();
         Ok(())
     }
 

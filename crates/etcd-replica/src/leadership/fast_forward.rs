@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use etcd_consensus::Raft;
 use etcd_membership::Cluster;
-use etcd_transport::Transport;
+use etcd_transport::{Gate, PeerStatus, Transport};
 use tracing::info;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
@@ -18,11 +18,12 @@ const MAX_TIME: Duration = Duration::from_secs(5);
 ///
 /// # Source
 /// etcd `server/etcdserver/server.go` `adjustTicks`.
-pub(crate) async fn fast_forward(raft: &Raft, transport: &Transport, initial: &Cluster) {
+pub(crate) async fn fast_forward(raft: &Raft, transport: &Transport, gate: &Gate, initial: &Cluster) {
     let quorum = initial.voters().count() / 2 + 1;
+    let is_reached = |peer: &&PeerStatus| peer.active_since.is_some() && gate.is_open_for(peer.id);
     let reached = async {
         loop {
-            let active = transport.peer_status().iter().filter(|peer| peer.active_since.is_some()).count();
+            let active = transport.peer_status().iter().filter(is_reached).count();
             if active + 1 >= quorum {
                 return;
             }

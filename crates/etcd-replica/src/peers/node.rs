@@ -12,7 +12,7 @@ use etcd_metrics::{Histogram, doubled};
 use etcd_proto::raftpb::Message;
 use etcd_storage::Compression;
 use etcd_telemetry::with_causes;
-use etcd_transport::{Node, ReceiveError};
+use etcd_transport::{Gate, Node, ReceiveError};
 use prometheus_client::registry::Registry;
 use tokio::sync::watch;
 use tracing::warn;
@@ -36,6 +36,7 @@ pub(crate) struct PeerNode {
     pub(crate) raft: Raft,
     pub(crate) cluster: ClusterState,
     pub(crate) timeline: Arc<TimelineState>,
+    pub(crate) gate: Gate,
     /// The members of the cluster until the log contains them.
     pub(crate) initial: Vec<Member>,
     pub(crate) snap_dir: PathBuf,
@@ -82,6 +83,10 @@ impl Node for PeerNode {
 
     fn timeline(&self) -> Timeline {
         self.timeline.get()
+    }
+
+    fn gate(&self) -> Option<&Gate> {
+        Some(&self.gate)
     }
 
     fn report_unreachable(&self, id: MemberId) {

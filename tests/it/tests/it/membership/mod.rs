@@ -1,6 +1,7 @@
 //! Adding, promoting, updating and removing members over gRPC. `etcdctl::script` tests the member commands of
 //! `etcdctl`.
 
+mod floors;
 mod json;
 mod life;
 mod recovery;
