@@ -97,9 +97,9 @@ fn a_proxy_that_denies_requests_does_not_stop_a_member() {
     let requests = start_proxy();
     let cluster = "--initial-cluster=m0=http://127.0.0.1:2380,m1=http://denied.test:2381";
     let mut member = host.member(0, "http://127.0.0.1:2380", cluster, &[("HTTP_PROXY", PROXY)]);
-    let denied = wait_until("two denied messages", DEADLINE, || {
-        let count = requests.count("POST http://denied.test:2381/raft ");
-        if count >= 2 || !member.is_running() { Ok(()) } else { Err(format!("{count} so far")) }
+    let denied = wait_until("several rounds of denied requests", DEADLINE, || {
+        let count = requests.count("GET http://denied.test:2381/raft/stream/");
+        if count >= 20 || !member.is_running() { Ok(()) } else { Err(format!("{count} so far")) }
     });
     assert!(denied.is_ok() && member.is_running(), "{denied:?}\n{}", member.output());
 }
