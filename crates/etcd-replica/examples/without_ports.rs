@@ -70,6 +70,7 @@ fn options() -> Options {
         interval: Duration::ZERO,
         compactions: None,
         response_timeout: request_timeout,
+        may_repair: false,
     };
     Options {
         heartbeat_interval: Duration::from_millis(100),
@@ -94,6 +95,7 @@ fn options() -> Options {
             fast_forward: true,
             retention: Retention::All,
             downgrade_check_time: Duration::ZERO,
+            scrub_interval: Duration::ZERO,
             corruption,
         },
     }

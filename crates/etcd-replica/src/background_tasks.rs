@@ -27,6 +27,8 @@ pub struct TaskOptions {
     pub retention: Retention,
     /// The interval of the check whether a downgrade is complete. Zero disables it.
     pub downgrade_check_time: Duration,
+    /// The time between the starts of two scrubs. Zero disables them.
+    pub scrub_interval: Duration,
     /// The checks that compare the data of members.
     pub corruption: CorruptionChecks,
 }
@@ -42,12 +44,16 @@ pub struct CorruptionChecks {
     pub compactions: Option<Duration>,
     /// The timeout for the response of a peer.
     pub response_timeout: Duration,
+    /// Whether a member ends with a [fault](crate::ExitReason::Fault) if a quorum has another hash: `--auto-repair`.
+    pub may_repair: bool,
 }
 
 impl Engine {
     /// Starts the background tasks. They end when the returned set is dropped; a task only ends by itself if it panics.
+    /// The scrubber has its own thread, which ends in [`Engine::stop`].
     pub fn start_background_tasks(&self) -> JoinSet<Infallible> {
         let (options, replica) = (&self.tasks, || self.replica.clone());
+        self.scrubber.start();
         let mut tasks = JoinSet::new();
         tasks.spawn(watch_quota(replica()));
         tasks.spawn(reclaim_space(self.storage.clone()));
@@ -56,6 +62,7 @@ impl Engine {
         tasks.spawn(Arc::clone(&self.leases).expire());
         tasks.spawn(Arc::clone(&self.versions).keep_cluster_version());
         tasks.spawn(self.timeline_exchange().learn());
+        tasks.spawn(self.checker().settle_disputes());
         if !options.corruption.interval.is_zero() {
             tasks.spawn(self.checker().check_periodically(options.corruption.interval));
         }
@@ -75,6 +82,10 @@ impl Engine {
             log: Arc::clone(&self.log),
             client: self.peer_client.clone(),
             timeout: self.tasks.corruption.response_timeout,
+            timeline: Arc::clone(&self.timeline),
+            faults: self.faults.clone(),
+            may_repair: self.tasks.corruption.may_repair,
+            is_confirmed: Arc::clone(&self.is_confirmed),
         }
     }
 }

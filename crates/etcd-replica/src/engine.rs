@@ -4,6 +4,7 @@ mod lifecycle;
 pub(crate) mod metrics;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use axum::Router;
@@ -12,7 +13,7 @@ use etcd_apply::V2Keys;
 use etcd_consensus::Raft;
 use etcd_membership::TimelineId;
 use etcd_storage::Storage;
-use etcd_transport::{PeerClient, lease_routes, only_for_cluster};
+use etcd_transport::{PeerClient, donor_routes, lease_routes, only_for_cluster};
 use etcd_watch::Hub;
 use prometheus_client::registry::Registry;
 use tokio::sync::{Notify, watch};
@@ -22,6 +23,9 @@ use crate::autopilot::progress::ReceivedBytes;
 use crate::autopilot::roster::RosterFile;
 use crate::autopilot::{Autopilot, AutopilotDeps};
 use crate::background_tasks::TaskOptions;
+use crate::donor::DatabaseDonor;
+use crate::faults::Faults;
+use crate::floors::{FloorKeeper, FloorState, FloorsFile, KeeperDeps};
 use crate::leases::LeaseManager;
 use crate::log::ReplicatedLog;
 use crate::log::request_id::RequestIds;
@@ -36,6 +40,7 @@ use crate::peers::outbox::PeerOutbox;
 use crate::peers::{Network, port};
 use crate::quota::limit::Quota;
 use crate::replica::{ReplicaDeps, ServerReplica};
+use crate::scrub::{self, Scrubber};
 use crate::stored::{Identity, Stored};
 use crate::timeline::TimelineState;
 use crate::timeline::exchange::TimelineExchange;
@@ -52,9 +57,14 @@ pub struct Engine {
     membership: Arc<MembershipManager>,
     autopilot: Option<Arc<Autopilot>>,
     pub(crate) timeline: Arc<TimelineState>,
+    floors: FloorKeeper,
+    pub(crate) scrubber: Scrubber,
     pub(crate) v2_keys: V2Keys,
     pub(crate) peer_client: PeerClient,
     pub(crate) tasks: TaskOptions,
+    pub(crate) faults: Faults,
+    /// Whether a quorum has confirmed the hash of this member since the alarm CORRUPT was raised.
+    pub(crate) is_confirmed: Arc<AtomicBool>,
     /// The latest reason why the cluster may refuse this member.
     mismatch: Arc<watch::Sender<Option<Mismatch>>>,
     hub: Hub,
@@ -95,14 +105,19 @@ impl Engine {
         let timeline = Arc::new(TimelineState::load(snap_dir.clone()));
         let new_timeline =
             timeline.awaits_first_request(identity.member_id, &recovered).then(|| Arc::clone(&timeline));
+        let floors_file = FloorsFile::new(&snap_dir);
+        let floors =
+            FloorState::load(&floors_file, &identity, &recovered, cluster.clone(), Arc::clone(&timeline));
         let (raft, prepared) =
             etcd_consensus::prepare(options.raft(identity.member_id, started_ms), recovered)?;
         let mismatch = Arc::new(watch::Sender::new(None));
+        let faults = Faults::default();
         let received_bytes = ReceivedBytes::default();
         let node = PeerNode {
             raft: raft.clone(),
             cluster: cluster.clone(),
             timeline: Arc::clone(&timeline),
+            gate: floors.gate.clone(),
             initial: identity.initial.members().cloned().collect(),
             snap_dir: snap_dir.clone(),
             compression: storage.compression(),
@@ -196,6 +211,10 @@ impl Engine {
             monitor,
         };
         let replica = ServerReplica::new(deps, registry);
+        let files = scrub::Files { storage: storage.clone(), log: wal.scrubber(), snap_dir: &snap_dir };
+        let found = faults.clone();
+        let scrubber =
+            Scrubber::new(options.tasks.scrub_interval, files, move |damage| found.report(damage), registry);
         let machine = ReplicatedMachine::new(
             machine,
             storage.clone(),
@@ -212,11 +231,21 @@ impl Engine {
                 mismatch: Arc::clone(&mismatch),
                 leases_changed,
                 new_timeline,
+                floors: floors.clone(),
                 installing: metrics::register_installing(registry),
             },
         );
         prepared.start(wal, machine, Arc::new(PeerOutbox::new(transport)))?;
 
+        let deps = KeeperDeps {
+            identity: identity.clone(),
+            name: options.tasks.name.clone(),
+            file: floors_file,
+            log: Arc::clone(&log),
+            client: peer_client.clone(),
+            faults: faults.clone(),
+        };
+        let floors = FloorKeeper::start(floors, deps, registry);
         metrics::register(registry, raft, store, storage.clone(), users, slow_apply, waiters);
         registry.register_collector(Box::new(Arc::clone(&leases)));
         metrics::register_watch(registry, hub.clone());
@@ -230,9 +259,13 @@ impl Engine {
             membership,
             autopilot,
             timeline,
+            floors,
+            scrubber,
             v2_keys,
             peer_client,
             tasks,
+            faults,
+            is_confirmed: Arc::default(),
             mismatch,
             hub,
             storage,
@@ -276,9 +309,12 @@ impl Engine {
 
     /// Returns all routes of the peer port.
     pub fn peer_routes(&self) -> Router {
+        let (membership, versions) = (Arc::clone(&self.membership), Arc::clone(&self.versions));
+        let calls = port::router(self.replica.clone(), membership, versions, Arc::clone(&self.timeline));
         let calls =
-            port::router(self.replica.clone(), Arc::clone(&self.membership), Arc::clone(&self.versions));
+            calls.merge(donor_routes(Arc::new(DatabaseDonor::new(self.storage.clone(), self.checker()))));
         let calls = calls.merge(lease_routes(self.leases.clone())).merge(self.timeline_exchange().router());
+        let calls = calls.merge(self.floors.router());
         // A newcomer must also find out that a seed belongs to another cluster.
         let autopilot = self.autopilot.as_ref().map(Autopilot::routes).unwrap_or_default();
         self.log
