@@ -29,7 +29,10 @@ impl LockTimeout {
     pub const AT_ONCE: Self = Self(Duration::from_nanos(1));
 
     /// Repeats `attempt` until it returns a value.
-    pub(crate) fn wait<T>(
+    ///
+    /// # Errors
+    /// The error of `attempt`, or [`ConvertError::Locked`] with `path` after the timeout.
+    pub fn wait<T>(
         self,
         path: &Path,
         mut attempt: impl FnMut() -> Result<Option<T>, ConvertError>,

@@ -1,6 +1,7 @@
 //! The command line.
 
 mod convert;
+mod corruption;
 mod files;
 mod restore;
 mod usage;
@@ -55,6 +56,19 @@ enum Command {
     /// history consists of older versions and deletions; a compaction removes it. For a running member, use
     /// `etcdctl console`.
     Usage(usage::Arguments),
+    /// Check all files of a stopped member for corruption
+    ///
+    /// Reads the database, its large values and the log, and changes no file. Each problem is printed with its
+    /// file and row. The exit code is 1 if there is one. A running member checks itself: see --scrub-interval of
+    /// `etcd`.
+    Verify(corruption::Verify),
+    /// Save what is readable of a corrupt member to a backup, and list what is lost
+    ///
+    /// This is the last way out, if no other member and no recent backup has the data. The member must be stopped,
+    /// and its files are not changed. A key whose newest value is lost is left out. Restore the file with
+    /// `etcdutl snapshot restore`. The exit code is 0 if nothing is lost, 2 if the backup is incomplete, and 1 if
+    /// there is none.
+    Salvage(corruption::Salvage),
     /// Remove the unused space from the database of a stopped member
     ///
     /// For a running member, use `etcdctl defrag`.
@@ -101,6 +115,8 @@ impl Cli {
             Command::Convert(arguments) => arguments.run(lock_timeout),
             Command::Hashkv(arguments) => arguments.run(lock_timeout, &self.write_out),
             Command::Usage(arguments) => arguments.run(lock_timeout, &self.write_out),
+            Command::Verify(arguments) => arguments.run(lock_timeout, &self.write_out),
+            Command::Salvage(arguments) => arguments.run(lock_timeout, &self.write_out),
             Command::Defrag(arguments) => arguments.run(lock_timeout),
             Command::Migrate(arguments) => arguments.run(lock_timeout),
             Command::Version => {

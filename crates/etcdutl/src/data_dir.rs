@@ -98,7 +98,7 @@ impl Staged {
 }
 
 /// Creates a directory that only its owner can access.
-fn create(path: &Path) -> Result<()> {
+pub(crate) fn create(path: &Path) -> Result<()> {
     let created = DirBuilder::new().recursive(true).mode(0o700).create(path);
     created.with_context(|| format!("cannot create {}", path.display()))
 }

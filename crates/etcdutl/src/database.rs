@@ -4,11 +4,24 @@ use std::path::Path;
 
 use anyhow::Result;
 use etcd_cli::{Progress, go};
-use etcd_convert::{Database, LockTimeout};
+use etcd_convert::{ConvertError, Database, LockTimeout};
+use etcd_storage::OpenError;
 
 /// Opens a file of either server. Waits if another program has locked it.
 pub(crate) fn open(path: &Path, lock_timeout: LockTimeout) -> Result<Database> {
     Ok(Database::open(path, lock_timeout)?.reporting(Some(show_progress)))
+}
+
+/// Opens a database of this server with `open`. Waits if another program has locked it.
+pub(crate) fn unlocked<T>(
+    path: &Path,
+    lock_timeout: LockTimeout,
+    open: fn(&Path) -> Result<T, OpenError>,
+) -> Result<T, ConvertError> {
+    lock_timeout.wait(path, || match open(path) {
+        Err(OpenError::Locked { .. }) => Ok(None),
+        opened => Ok(Some(opened?)),
+    })
 }
 
 /// All commands spend most of their time reading rows, so this shows their progress.

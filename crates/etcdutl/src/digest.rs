@@ -1,7 +1,7 @@
 //! The checksum at the end of a backup.
 
 use std::fs::File;
-use std::io::{self, Read as _};
+use std::io::{self, Read as _, Write as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result, bail};
@@ -22,20 +22,32 @@ pub(crate) fn check(path: &Path) -> Result<()> {
     if size % PAGE_BYTES != DIGEST_BYTES {
         bail!("snapshot missing hash but --skip-hash-check=false");
     }
-    let mut sum = Sum {
-        digest: digest::Context::new(&digest::SHA256),
-        progress: Progress::new(),
-        done: 0,
-        total: size - DIGEST_BYTES,
-    };
-    io::copy(&mut (&mut file).take(size - DIGEST_BYTES), &mut sum)?;
+    let found = compute(&file, size - DIGEST_BYTES)?;
     let mut expected = Vec::new();
     file.read_to_end(&mut expected)?;
-    let found = sum.digest.finish();
     if found.as_ref() != expected {
         bail!("expected sha256 {}, got {}", format_bytes(&expected), format_bytes(found.as_ref()));
     }
     Ok(())
+}
+
+/// Turns a database of Go's etcd into a backup, and syncs it.
+pub(crate) fn append(path: &Path) -> Result<()> {
+    let write = || {
+        let mut file = File::options().read(true).append(true).open(path)?;
+        let sum = compute(&file, file.metadata()?.len())?;
+        file.write_all(sum.as_ref())?;
+        file.sync_all()
+    };
+    write().with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Returns the checksum of the next `total` bytes.
+fn compute(file: &File, total: u64) -> io::Result<digest::Digest> {
+    let mut sum =
+        Sum { digest: digest::Context::new(&digest::SHA256), progress: Progress::new(), done: 0, total };
+    io::copy(&mut file.take(total), &mut sum)?;
+    Ok(sum.digest.finish())
 }
 
 /// Formats bytes like Go.

@@ -1,7 +1,8 @@
 //! `etcdutl`: works on the files of this server and of Go's etcd while no server uses them.
 //!
-//! The commands, options, outputs and exit codes are those of etcdutl 3.7. Two commands are new: `convert`
+//! The commands, options, outputs and exit codes are those of etcdutl 3.7. Four commands are new: `convert`
 //! converts a stopped member from Go's etcd to this server, or back, and `usage` shows what fills a database.
+//! `verify` finds corruption, and `salvage` saves what is left of a corrupt member.
 //!
 //! New files and directories are written completely, synced, and then renamed. If a command is killed, the
 //! old state or the complete result remains.
@@ -12,10 +13,13 @@ mod database;
 mod digest;
 mod hash;
 mod log_line;
+mod lost_row;
 mod output;
 mod restore;
 mod rewrite;
+mod salvage;
 mod status;
+mod verify;
 
 use std::process::ExitCode;
 
