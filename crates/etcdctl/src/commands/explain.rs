@@ -3,6 +3,7 @@
 mod autopilot;
 mod disk;
 mod facts;
+mod recovery;
 mod rules;
 
 pub(super) use facts::{Asked, Facts, Survey, is_same, member_id};

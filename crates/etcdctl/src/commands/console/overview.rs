@@ -13,6 +13,9 @@ use crate::metrics::{DISK_SIZE, Histogram, LOG_SYNC, sum};
 /// The duration of reads and writes.
 const REQUESTS: &str = "etcd_server_request_duration_seconds";
 
+/// The end of the last complete scrub, or 0.
+const SCRUBBED: &str = "etcd_scrub_last_completed_timestamp_seconds";
+
 /// The number of completed calls.
 const HANDLED: &str = "grpc_server_handled_total";
 
@@ -48,6 +51,10 @@ struct Row {
     reason: Option<String>,
     /// The state of its autopilot, if it has one.
     autopilot: Option<Status>,
+    /// The step of its repair, if one is running.
+    repair: Option<String>,
+    /// The end of its last complete scrub, in seconds since 1970.
+    scrubbed: Option<f64>,
     version: String,
     /// The number of entries that the leader has and this member has not applied.
     behind: u64,
@@ -76,7 +83,7 @@ enum State {
     Learner,
     /// The member was added but has not started yet.
     New,
-    /// The member runs, but its autopilot waits before it serves clients.
+    /// The member runs, but serves no clients yet because of its autopilot or a repair.
     Waiting,
     #[default]
     Down,
@@ -135,8 +142,12 @@ impl Observer {
     }
 
     fn endpoint(&mut self, asked: &Asked, newest: u64) -> Row {
-        let row =
-            Row { endpoint: asked.endpoint.clone(), autopilot: asked.autopilot.clone(), ..Row::default() };
+        let row = Row {
+            endpoint: asked.endpoint.clone(),
+            autopilot: asked.autopilot.clone(),
+            repair: asked.recovery.as_ref().filter(|_| asked.is_recovering()).map(ToString::to_string),
+            ..Row::default()
+        };
         let status = match &asked.status {
             Ok(status) => status,
             Err(reason) => {
@@ -155,7 +166,10 @@ impl Observer {
             ..row
         };
         match &asked.metrics {
-            Ok(page) => self.measured(Row { on_disk: sum(page, DISK_SIZE), ..row }, page),
+            Ok(page) => {
+                let scrubbed = sum(page, SCRUBBED).filter(|time| *time > 0.0);
+                self.measured(Row { on_disk: sum(page, DISK_SIZE), scrubbed, ..row }, page)
+            }
             Err(reason) => Row { no_metrics: Some(reason.clone()), ..row },
         }
     }

@@ -3,7 +3,7 @@
 use etcd_autopilot::{State, Status};
 use etcd_clientv3::Client;
 
-use super::facts::{Asked, Facts, member_id};
+use super::facts::{Asked, Facts};
 use super::{Finding, Severity};
 use crate::metrics;
 
@@ -39,8 +39,7 @@ pub(super) fn waits(facts: &Facts, findings: &mut Vec<Finding>) {
 
 fn wait(facts: &Facts, asked: &Asked) -> Option<Finding> {
     let Status { state, size, voters, waits_for, advice } = asked.autopilot.as_ref()?;
-    let id = asked.status.as_ref().ok().map(member_id).or(asked.advertised_by);
-    let name = id.map_or_else(|| asked.endpoint.clone(), |id| facts.name(id));
+    let name = facts.name_at(asked);
     let (subject, situation) = match state {
         State::Empty => (name, "has no data yet".to_owned()),
         State::Retired => (name, "has data that it cannot use".to_owned()),

@@ -12,8 +12,8 @@ use etcd_proto::etcdserverpb::{
 };
 use futures_util::future::join_all;
 
-use super::autopilot;
 use super::disk::Disk;
+use super::{autopilot, recovery};
 use crate::metrics;
 
 /// The time for which the expiry time of a certificate is cached.
@@ -48,15 +48,22 @@ pub(crate) struct Asked {
     pub(crate) metrics: Result<String, String>,
     /// The state of the autopilot, if the member has one. Such a member also reports it before it has a status.
     pub(crate) autopilot: Option<etcd_autopilot::Status>,
+    /// The state of its repair. Members of Go's etcd and of earlier releases have none.
+    pub(crate) recovery: Option<etcd_recovery::Status>,
     /// The time until the certificate expires. Zero if it has expired.
     pub(super) certificate: Option<Duration>,
 }
 
 impl Asked {
-    /// Returns whether the member runs but serves no clients, and its autopilot gives the reason.
+    /// Returns whether the member runs but serves no clients, and its autopilot or its repair gives the reason.
     pub(crate) fn is_waiting(&self) -> bool {
         let has_reason = self.autopilot.as_ref().is_some_and(|status| status.waits_for.is_some());
-        has_reason && self.status.is_err() && !self.is_refused
+        (has_reason || self.is_recovering()) && self.status.is_err() && !self.is_refused
+    }
+
+    /// Returns whether the member is being repaired, or waits for room on its disk.
+    pub(crate) fn is_recovering(&self) -> bool {
+        self.recovery.as_ref().is_some_and(|status| status.state != etcd_recovery::State::Healthy)
     }
 
     /// Returns whether the member is known to return free space by itself after a compaction.
@@ -88,6 +95,12 @@ impl Facts {
             }
         }
         refused
+    }
+
+    /// Returns the name of the member at an endpoint, or the endpoint if the member is not known.
+    pub(super) fn name_at(&self, asked: &Asked) -> String {
+        let id = asked.status.as_ref().ok().map(member_id).or(asked.advertised_by);
+        id.map_or_else(|| asked.endpoint.clone(), |id| self.name(id))
     }
 
     /// Returns the name of a member, or its id if it has no name.
@@ -215,10 +228,12 @@ async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (A
     };
     let pages = async {
         let metrics = client.page("/metrics").await.map_err(|error| error.to_string());
-        let autopilot = autopilot::fetch(client, metrics.as_deref().unwrap_or_default()).await;
-        (metrics, autopilot)
+        let page = metrics.as_deref().unwrap_or_default();
+        let states = tokio::join!(autopilot::fetch(client, page), recovery::fetch(client, page));
+        (metrics, states)
     };
-    let ((status, read), (metrics, autopilot), certificate) = tokio::join!(calls, pages, certificate);
+    let ((status, read), (metrics, (autopilot, recovery)), certificate) =
+        tokio::join!(calls, pages, certificate);
     let left = |end: SystemTime| end.duration_since(SystemTime::now()).unwrap_or_default();
     let asked = Asked {
         endpoint: endpoint.to_owned(),
@@ -230,6 +245,7 @@ async fn ask(mut known: Known, advertised_by: Option<u64>, endpoint: &str) -> (A
         read,
         metrics,
         autopilot,
+        recovery,
         certificate: certificate.1.map(left),
     };
     known.certificate = Some(certificate);

@@ -11,7 +11,7 @@ use http::Uri;
 
 use super::disk::Disk;
 use super::facts::{Facts, member_id};
-use super::{Finding, Severity, autopilot};
+use super::{Finding, Severity, autopilot, recovery};
 
 use Severity::{Critical, Warning};
 
@@ -43,7 +43,7 @@ const KEEP_ALL_DATA: &str = "keep all data directories, because the members that
 
 type Rule = fn(&Facts, &mut Vec<Finding>);
 
-const RULES: [Rule; 12] = [
+const RULES: [Rule; 13] = [
     quorum,
     clusters,
     timelines,
@@ -51,6 +51,7 @@ const RULES: [Rule; 12] = [
     localhost,
     unreachable,
     never_started,
+    recovery::disks,
     autopilot::waits,
     alarms,
     quota,
@@ -93,7 +94,7 @@ fn finding(
 fn quorum(facts: &Facts, findings: &mut Vec<Finding>) {
     let Some(reason) = &facts.no_quorum else { return };
     // Such members know better why they wait. Their cluster may be healthy, or may not exist yet.
-    if facts.endpoints.iter().all(autopilot::is_outside) {
+    if facts.endpoints.iter().all(|asked| autopilot::is_outside(asked) || asked.is_recovering()) {
         return;
     }
     let voters = facts.members.iter().filter(|member| !member.is_learner).count();

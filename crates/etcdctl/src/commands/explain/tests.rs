@@ -43,6 +43,7 @@ fn healthy() -> Facts {
         read: Some(Duration::from_millis(1)),
         metrics: Ok(String::new()),
         autopilot: None,
+        recovery: Some(etcd_recovery::Status::default()),
         certificate: Some(Duration::from_secs(90 * 86_400)),
     };
     Facts {
@@ -207,6 +208,52 @@ fn autopilots_say_what_they_wait_for() {
     facts.endpoints[1].autopilot = autopilot(State::Voter, None);
     assert_eq!(find_problems(&facts), []);
     assert_eq!(autopilot::summary(&facts), "Autopilot: 3 of 5 voters\n");
+}
+
+#[test]
+fn a_repair_is_one_problem_and_keeps_the_files() {
+    use etcd_recovery::State::{CatchingUp, DiskFull, Fetching, Replacing};
+    use etcd_recovery::{Part, Status, Wait};
+
+    let no_donor = Wait::NoDonor(vec!["infra1: down".into()]);
+    for (state, part, wait, words) in [
+        (Fetching, Some(Part::Database), None, "has a corrupt database, and needs a copy"),
+        (Fetching, Some(Part::Database), Some(no_donor), "no peer sends a database (infra1: down)"),
+        (Replacing, Some(Part::Log), None, "has a corrupt log, and joins again"),
+        (CatchingUp, None, None, "is catching up"),
+        (DiskFull, None, Some(Wait::DiskFull), "has stopped writing: the disk is full"),
+    ] {
+        let (waits_for, advice) = wait.map(|wait| (wait.to_string(), wait.advice().to_owned())).unzip();
+        let severity = if waits_for.is_some() { Severity::Critical } else { Severity::Warning };
+        let mut facts = healthy();
+        facts.endpoints[2].status = Err("connection closed".into());
+        facts.endpoints[2].recovery =
+            Some(Status { state, corrupt: part, waits_for, advice, recent_repairs: 1 });
+        assert!(find_problems(&facts)[0].fix.starts_with("keep its files"));
+        check(|f| *f = facts.clone(), severity, words);
+
+        // Its cluster may be healthy, so a restore must not be advised.
+        facts.endpoints.drain(..2);
+        facts.no_quorum = Some("connection closed".into());
+        check(|f| *f = facts, severity, words);
+    }
+    let repaired = Status { recent_repairs: 2, ..Status::default() };
+    check(|f| f.endpoints[0].recovery = Some(repaired), Severity::Warning, "repairs within a day: 2");
+}
+
+#[test]
+fn metrics_show_late_scrubs_and_copies() {
+    for (name, words) in [
+        ("etcd_scrub_overdue_seconds", "infra2 is late with its scrub"),
+        ("etcd_server_duplicate_id_checks_total", "infra2 has met another process with its id"),
+        ("etcd_server_floors_refused_peers", "infra2 has a shorter log"),
+    ] {
+        let change = |facts: &mut Facts| {
+            facts.endpoints[0].metrics = Ok(format!("{name} 0\n"));
+            facts.endpoints[1].metrics = Ok(format!("{name} 1\n"));
+        };
+        check(change, Severity::Warning, words);
+    }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 // The view of the cluster: its members, their problems and their metrics.
 
 import { Chart, SPAN, spanOf } from '/chart.js';
-import { bar, count, el, plural, size } from '/text.js';
+import { bar, count, el, plural, seconds, size } from '/text.js';
 
 const ROLES = {
   leader: 'Leader', follower: 'Follower', learner: 'Learner', new: 'Never started', down: 'Does not respond',
@@ -151,7 +151,7 @@ class MemberRow {
     const isUp = serves(member);
     this.disk.hidden = !isUp;
     if (!isUp) {
-      const reason = member.state === 'waiting' ? member.autopilot.waits_for : member.reason;
+      const reason = member.state === 'waiting' ? member.repair ?? member.autopilot.waits_for : member.reason;
       this.#measures.replaceChildren(el('p', { className: 'reason' }, reason ?? 'It has no client URL yet.'));
       return;
     }
@@ -172,6 +172,7 @@ class MemberRow {
     this.#progress.textContent = [
       member.behind > IN_STEP ? `${plural(member.behind, 'entry', 'entries')} behind` : 'Up to date',
       member.on_disk !== null && `${size(member.on_disk)} on disk`,
+      member.scrubbed !== null && `scrubbed ${seconds(Math.max(0, Math.round(now / 1000 - member.scrubbed)))} ago`,
     ].filter(Boolean).join(' · ');
   }
 }
