@@ -50,6 +50,46 @@ groups:
         annotations:
           summary: 'Member {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its quota. At 100%, the cluster accepts no writes.'
 
+      # A counter would miss corruption that is found at a start, before the first scrape.
+      - alert: EtcdCorruptionFound
+        expr: etcd_recovery_repairing == 1 or etcd_recovery_recent_repairs > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Member {{ $labels.instance }} has found corruption in its files within the last day.'
+
+      - alert: EtcdRepairWaits
+        expr: etcd_recovery_repairing == 1
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Member {{ $labels.instance }} is corrupt, and has not completed its repair in 15 minutes.'
+
+      - alert: EtcdRepairedOften
+        expr: etcd_recovery_recent_repairs > 1
+        labels: {severity: critical}
+        annotations:
+          summary: 'Member {{ $labels.instance }} was repaired {{ $value }} times within a day. Its disk is failing.'
+
+      - alert: EtcdScrubOverdue
+        expr: etcd_scrub_overdue_seconds > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'Member {{ $labels.instance }} is late with its scrub, so corruption may stay unnoticed.'
+
+      # The second part covers a member that starts again and again, because its disk has just enough room for that.
+      - alert: EtcdDiskFull
+        expr: etcd_recovery_disk_full_waiting == 1 or increase(etcd_recovery_disk_full_total[15m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Member {{ $labels.instance }} has stopped writing, because its disk is full.'
+
+      - alert: EtcdDuplicateMemberId
+        expr: increase(etcd_server_duplicate_id_checks_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Another process runs with a copy of the data directory of {{ $labels.instance }}.'
+
       - alert: EtcdLogSyncSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m]))) > 0.1
         for: 10m

@@ -85,6 +85,32 @@ tests:
           - exp_labels: {job: etcd, instance: b, severity: warning}
             exp_annotations: {summary: Member b is 8k entries behind the others.}
 
+  - name: one member is repaired at its start, and then again; the repair of another one waits
+    interval: 1m
+    input_series:
+      - {series: 'etcd_recovery_repairing{job="etcd", instance="a"}', values: '0x60'}
+      - {series: 'etcd_recovery_recent_repairs{job="etcd", instance="a"}', values: '1x30 2x30'}
+      - {series: 'etcd_recovery_repairing{job="etcd", instance="b"}', values: '0x20 1x40'}
+      - {series: 'etcd_recovery_recent_repairs{job="etcd", instance="b"}', values: '0x60'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: EtcdCorruptionFound
+        exp_alerts:
+          - exp_labels: {job: etcd, instance: a, severity: warning}
+            exp_annotations: {summary: Member a has found corruption in its files within the last day.}
+      - {eval_time: 30m, alertname: EtcdRepairWaits}
+      - {eval_time: 30m, alertname: EtcdRepairedOften}
+      - eval_time: 50m
+        alertname: EtcdRepairWaits
+        exp_alerts:
+          - exp_labels: {job: etcd, instance: b, severity: critical}
+            exp_annotations: {summary: 'Member b is corrupt, and has not completed its repair in 15 minutes.'}
+      - eval_time: 50m
+        alertname: EtcdRepairedOften
+        exp_alerts:
+          - exp_labels: {job: etcd, instance: a, severity: critical}
+            exp_annotations: {summary: Member a was repaired 2 times within a day. Its disk is failing.}
+
   - name: slow disks and messages, failing writes, and no backup
     interval: 1m
     input_series:

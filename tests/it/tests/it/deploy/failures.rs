@@ -11,6 +11,10 @@ use etcd_it::{
 };
 use etcd_testkit::{Leaf, MemberSpec, wait_until};
 
+use super::disk_failures::{
+    a_copy_is_started, a_member_is_repaired, a_member_is_repaired_twice, a_scrub_hangs, no_peer_has_a_copy,
+    the_disk_is_full,
+};
 use super::prometheus::{Alert, Fired, rules};
 use crate::load::{connect, give_up_puts, put_many, urls_without, wait_for_snapshot};
 use crate::single_member::SingleMember;
@@ -38,6 +42,12 @@ tests! {
     "EtcdLeaderChangesOften": the_leader_changes,
     "EtcdAlarmRaised": the_database_is_full,
     "EtcdDatabaseNearlyFull": the_database_is_nearly_full,
+    "EtcdCorruptionFound": a_member_is_repaired,
+    "EtcdRepairWaits": no_peer_has_a_copy,
+    "EtcdRepairedOften": a_member_is_repaired_twice,
+    "EtcdScrubOverdue": a_scrub_hangs,
+    "EtcdDiskFull": the_disk_is_full,
+    "EtcdDuplicateMemberId": a_copy_is_started,
     "EtcdLogSyncSlow": the_disk_is_slow,
     "EtcdPeerSlow": the_network_is_slow,
     "EtcdProposalsFail": writes_time_out,
@@ -47,8 +57,8 @@ tests! {
     "EtcdNoBackup": only_members_get_snapshots,
 }
 
-/// The alert whose failure is made with a failpoint.
-const NEEDS_FAILPOINTS: &str = "EtcdLogSyncSlow";
+/// The alerts whose failures are made with a failpoint.
+const NEED_FAILPOINTS: [&str; 2] = ["EtcdLogSyncSlow", "EtcdDiskFull"];
 
 const QUOTA: i64 = 4 << 20;
 
@@ -62,14 +72,14 @@ fn every_alert_has_a_failure() {
 fn run(name: &str, failure: fn(Alert) -> Fired) {
     if is_go_3_4() {
         eprintln!("NOT TESTED: {name}: the alerts are for this server");
-    } else if (name != NEEDS_FAILPOINTS || has_failpoints())
+    } else if (!NEED_FAILPOINTS.contains(&name) || has_failpoints())
         && let Some(alert) = Alert::named(name)
     {
         failure(alert);
     }
 }
 
-fn specs(cluster: &TestCluster) -> Vec<MemberSpec> {
+pub(super) fn specs(cluster: &TestCluster) -> Vec<MemberSpec> {
     cluster.members().iter().map(|member| member.spec().clone()).collect()
 }
 

@@ -2,6 +2,7 @@
 
 mod chart;
 mod dashboard;
+mod disk_failures;
 mod failures;
 mod flags;
 pub(crate) mod helm;
