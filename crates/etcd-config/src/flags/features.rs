@@ -44,7 +44,7 @@ pub(super) const FLAGS: &[FlagSpec] = &[
         "auto-repair",
         Bool,
         "true",
-        "Repair this member from its peers if its data is corrupt; otherwise it stops.",
+        "Repair this member from its peers if its data is corrupt; otherwise it stops. Not a flag of etcd.",
     ),
     flag("warning-apply-duration", Duration, "100ms", "Log a warning if applying an entry takes longer."),
 ];
