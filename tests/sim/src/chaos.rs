@@ -1,21 +1,31 @@
 //! The faults and the operations of a simulation.
 
-use etcd_proto::raftpb::ConfChangeType as Kind;
+use etcd_membership::{Change, MemberId};
 
+use crate::checks::{Outcome, Violation};
+use crate::history::listed;
+use crate::network::Cut;
 use crate::rng::Rng;
+use crate::setup::Setup;
+use crate::summary::Summary;
 use crate::world::World;
 
+/// Number of ticks with faults in [`run`].
+const FAULT_TICKS: u64 = 500;
 /// Maximum number of members that join while there are faults.
 const MAX_JOINERS: u64 = 3;
 /// The clock of a member misses this many of 1000 ticks.
 const MISSED_TICKS: u64 = 30;
+/// The number of scrubs in 1000 ticks.
+const SCRUBS: u64 = 10;
 
 /// The probability of each fault and operation, different for each seed. Most are the number of cases in 1000
 /// ticks.
 pub(crate) struct Chaos {
     crash: u64,
+    blackout: u64,
     partition: u64,
-    membership: u64,
+    pub(crate) membership: u64,
     transfer: u64,
     slow: u64,
     disk: u64,
@@ -27,11 +37,23 @@ pub(crate) struct Chaos {
     joiners: u64,
 }
 
+/// Simulates a minute with many faults, and then lets the cluster recover. No disk is damaged, so no repair may start.
+///
+/// # Errors
+/// The first check that has failed.
+pub fn run(setup: Setup) -> Result<Summary, Violation> {
+    World::play(setup, |world| {
+        Chaos::new(&mut world.rng).rage(world, FAULT_TICKS)?;
+        world.recover()
+    })
+}
+
 impl Chaos {
     pub(crate) fn new(rng: &mut Rng) -> Self {
         let mut up_to = |max: u64| if rng.chance(700) { rng.below(max + 1) } else { 0 };
         Self {
             crash: up_to(15),
+            blackout: up_to(3),
             partition: up_to(15),
             membership: up_to(25),
             transfer: up_to(15),
@@ -46,26 +68,26 @@ impl Chaos {
         }
     }
 
-    /// Executes the random faults and operations of one tick.
-    pub(crate) fn act(&mut self, world: &mut World) {
+    /// Simulates `ticks` ticks with faults. They stay until the world is healed.
+    pub(crate) fn rage(mut self, world: &mut World, ticks: u64) -> Outcome {
         (world.network.loss, world.network.duplication, world.network.delay) =
             (self.loss, self.duplication, self.delay);
-        world.disk = self.disk;
-        world.missed_ticks = MISSED_TICKS;
+        (world.disk, world.missed_ticks) = (self.disk, MISSED_TICKS);
+        for _ in 0..ticks {
+            self.operate(world)?;
+            self.disturb(world);
+            world.tick()?;
+        }
+        Ok(())
+    }
+
+    /// Executes the random operations of one tick.
+    fn operate(&mut self, world: &mut World) -> Outcome {
         if world.rng.chance(self.write) {
             world.write();
         }
         if world.rng.chance(self.read) {
             world.read();
-        }
-        if world.rng.chance(self.crash)
-            && let Some(id) = world.random_live()
-        {
-            let restart_in = 1 + world.rng.below(60);
-            world.crash(id, restart_in);
-        }
-        if world.rng.chance(self.partition) {
-            partition(world);
         }
         if world.rng.chance(self.membership) {
             self.change_members(world);
@@ -73,11 +95,33 @@ impl Chaos {
         if world.rng.chance(self.transfer) {
             transfer(world);
         }
-        if world.rng.chance(self.slow)
-            && let Some(id) = world.random_live()
+        match world.rng.chance(SCRUBS).then(|| world.random_live()).flatten() {
+            Some(site) => world.scrub(site),
+            None => Ok(()),
+        }
+    }
+
+    /// Executes the random faults of one tick.
+    fn disturb(&self, world: &mut World) {
+        if world.rng.chance(self.crash)
+            && let Some(site) = world.random_live()
         {
-            world.log(|| format!("member {id} is reported as ended"));
-            world.report_ended(id);
+            let restart_in = 1 + world.rng.below(60);
+            world.crash(site, restart_in);
+        }
+        if world.rng.chance(self.blackout) {
+            world.black_out();
+        }
+        if world.rng.chance(self.partition) {
+            let share = if world.rng.chance(600) { 400 } else { 0 };
+            let isolated = world.sites().into_iter().filter(|_| world.rng.chance(share)).collect();
+            world.partition(isolated);
+        }
+        if world.rng.chance(self.slow)
+            && let Some(site) = world.random_live()
+        {
+            world.log(|| format!("member {site} is reported as ended"));
+            world.report_ended(site);
         }
         if world.rng.chance(self.slow) {
             slow_down(world);
@@ -86,51 +130,48 @@ impl Chaos {
 
     fn change_members(&mut self, world: &mut World) {
         let Some(leader) = world.leader() else { return };
-        let conf = world.members[&leader].conf_state();
-        let promote = world.rng.pick(&conf.learners);
-        let remove = world.rng.pick(&conf.voters);
-        match world.rng.below(5) {
+        let (voters, learners) = world.roles();
+        let change = match world.rng.below(5) {
             0 if self.joiners < MAX_JOINERS => {
                 self.joiners += 1;
-                let id = world.add_member();
-                world.propose_change(leader, Kind::ConfChangeAddLearnerNode, id);
+                Some(world.new_learner())
             }
-            1 => promote.into_iter().for_each(|id| world.propose_change(leader, Kind::ConfChangeAddNode, id)),
-            2 if conf.voters.len() > 2 => {
-                remove
-                    .into_iter()
-                    .for_each(|id| world.propose_change(leader, Kind::ConfChangeRemoveNode, id));
+            1 => world.rng.pick(&learners).map(MemberId::new).map(Change::Promote),
+            2 if voters.len() > 2 => world.rng.pick(&voters).map(MemberId::new).map(Change::Remove),
+            3 if voters.len() > 2 => Some(Change::Remove(MemberId::new(leader))),
+            4 => {
+                Some(Change::Update { id: MemberId::new(leader), peer_urls: listed(leader, false).peer_urls })
             }
-            3 if conf.voters.len() > 2 => world.propose_change(leader, Kind::ConfChangeRemoveNode, leader),
-            4 => world.propose_change(leader, Kind::ConfChangeUpdateNode, leader),
-            _ => {}
-        }
+            _ => None,
+        };
+        change.iter().for_each(|change| world.propose(change));
     }
 }
 
-fn partition(world: &mut World) {
-    world.network.isolated.clear();
-    if world.rng.chance(600) {
-        let ids: Vec<_> = world.members.keys().copied().collect();
-        let isolated = ids.into_iter().filter(|_| world.rng.chance(400)).collect();
-        world.network.isolate(isolated, &mut world.rng);
+impl World {
+    /// Separates these members from all others, in one or both directions. An earlier partition ends.
+    pub(crate) fn partition(&mut self, isolated: Vec<u64>) {
+        self.summary.partitions += u64::from((1..self.members.len()).contains(&isolated.len()));
+        self.network.isolated = isolated.into_iter().collect();
+        self.network.cut = match self.rng.below(4) {
+            0 => Cut::Incoming,
+            1 => Cut::Outgoing,
+            _ => Cut::BothWays,
+        };
+        self.log(|| format!("isolated: {:?}, {:?}", self.network.isolated, self.network.cut));
     }
-    world.log(|| format!("isolated: {:?}, {:?}", world.network.isolated, world.network.cut));
 }
 
 fn transfer(world: &mut World) {
-    let Some(leader) = world.leader() else { return };
-    let Some(live) = world.members.get_mut(&leader).and_then(|member| member.live.as_mut()) else { return };
-    let Some(to) = world.rng.pick(&live.state.conf_state.voters) else { return };
-    let _ = live.core.transfer_leader(to);
-    world.log(|| format!("{leader} transfers leadership to {to}"));
+    let (voters, _) = world.roles();
+    let Some((leader, to)) = world.leader().zip(world.rng.pick(&voters)) else { return };
+    let outcome = world.live(leader).map(|live| live.core.transfer_leader(to));
+    world.log(|| format!("{leader} transfers leadership to {to}: {outcome:?}"));
 }
 
 fn slow_down(world: &mut World) {
     let slowness = 1 + world.rng.below(12);
-    let Some(id) = world.random_live() else { return };
-    if let Some(member) = world.members.get_mut(&id) {
-        member.slowness = slowness;
-    }
-    world.log(|| format!("member {id} slows down to 1 in {slowness}"));
+    let Some(site) = world.random_live() else { return };
+    world.member(site).slowness = slowness;
+    world.log(|| format!("member {site} slows down to 1 in {slowness}"));
 }

@@ -3,17 +3,16 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, BinaryHeap};
 
-use etcd_proto::raftpb;
+use etcd_membership::Timeline;
+use etcd_proto::raftpb::{Message, MessageType};
 
-use crate::kv::Kv;
+use crate::database::Transfer;
 use crate::rng::Rng;
 
 /// A packet between two members.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Packet {
-    Raft(Box<raftpb::Message>),
-    /// A snapshot message and its state.
-    Snapshot(Box<(raftpb::Message, Kv)>),
+    Raft(Box<Letter>),
     /// Reports to the sender of a snapshot whether it was delivered.
     Report {
         to: u64,
@@ -25,6 +24,19 @@ pub(crate) enum Packet {
         to: u64,
         about: u64,
     },
+}
+
+/// A Raft message, and what its connection tells. It goes to the site with the number of its receiver.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Letter {
+    pub(crate) site: u64,
+    /// The id of the sender. A forwarded message has another one.
+    pub(crate) sender: u64,
+    pub(crate) lineage: usize,
+    pub(crate) timeline: Timeline,
+    pub(crate) message: Message,
+    /// The database of a snapshot message.
+    pub(crate) database: Option<Transfer>,
 }
 
 /// All packets that were sent and have not arrived yet.
@@ -40,6 +52,13 @@ pub(crate) struct Network {
     pub(crate) duplication: u64,
     /// Maximum delay of most packets, in ticks.
     pub(crate) delay: u64,
+    /// A member that gets floors, but no Raft messages.
+    pub(crate) starved: Option<u64>,
+    /// Whether all floors are lost, while Raft messages arrive.
+    pub(crate) loses_reports: bool,
+    /// The messages that wait until they are released: their sender, receiver and type.
+    pub(crate) holds: Option<(u64, u64, MessageType)>,
+    held: Vec<Packet>,
 }
 
 /// The packets that a partition stops.
@@ -64,10 +83,14 @@ impl Network {
     /// Sends a packet at the time `now`.
     pub(crate) fn send(&mut self, now: u64, packet: Packet, rng: &mut Rng) {
         let (from, to) = packet.endpoints();
-        let lost = self.is_cut(from, to) || rng.chance(self.loss);
-        if let Packet::Snapshot(snapshot) = &packet {
-            let (about, wait) = (snapshot.0.to, rng.below(8));
-            self.put(now + wait, Packet::Report { to: from, about, delivered: !lost });
+        let lost = self.is_cut(from, to) || (self.starved == Some(to) && from != to) || rng.chance(self.loss);
+        if let Packet::Raft(letter) = &packet {
+            if letter.database.is_some() {
+                self.put(now + rng.below(8), Packet::Report { to: from, about: to, delivered: !lost });
+            }
+            if self.holds == Some((from, to, letter.message.r#type())) {
+                return self.held.push(packet);
+            }
         }
         if lost {
             return;
@@ -80,14 +103,27 @@ impl Network {
         self.put(due, packet);
     }
 
-    /// Isolates these members from all others, in one or both directions.
-    pub(crate) fn isolate(&mut self, members: BTreeSet<u64>, rng: &mut Rng) {
-        self.isolated = members;
-        self.cut = match rng.below(4) {
-            0 => Cut::Incoming,
-            1 => Cut::Outgoing,
-            _ => Cut::BothWays,
-        };
+    /// Lets the held messages arrive.
+    pub(crate) fn release(&mut self, now: u64) {
+        self.holds = None;
+        std::mem::take(&mut self.held).into_iter().for_each(|packet| self.put(now, packet));
+    }
+
+    /// Ends all faults.
+    pub(crate) fn heal(&mut self, now: u64) {
+        self.release(now);
+        self.isolated.clear();
+        (self.loss, self.duplication, self.delay) = (0, 0, 1);
+        (self.starved, self.loses_reports) = (None, false);
+    }
+
+    /// Returns whether two sites can exchange a request and its response.
+    pub(crate) fn connects(&self, one: u64, other: u64) -> bool {
+        self.isolated.contains(&one) == self.isolated.contains(&other)
+    }
+
+    pub(crate) fn loses_report(&self, rng: &mut Rng) -> bool {
+        self.loses_reports || rng.chance(self.loss)
     }
 
     fn is_cut(&self, from: u64, to: u64) -> bool {
@@ -134,8 +170,7 @@ impl Packet {
     /// stops it.
     pub(crate) fn endpoints(&self) -> (u64, u64) {
         match self {
-            Self::Raft(message) => (message.from, message.to),
-            Self::Snapshot(snapshot) => (snapshot.0.from, snapshot.0.to),
+            Self::Raft(letter) => (letter.site, letter.message.to),
             Self::Report { to, .. } | Self::Ended { to, .. } => (*to, *to),
         }
     }

@@ -14,10 +14,12 @@
 //!
 //! A state repeats whenever there is no work. That is not only so in a healthy cluster, where the leader checks its quorum
 //! every 10 ticks, but also while members are down or disconnected: a follower without a leader asks for votes again and
-//! again. With work in progress there is no [`Moment`], and thus no jump.
+//! again. With work in progress there is no [`Moment`], and thus no jump. Floors that are not yet stored or shared count as
+//! work. So the tasks that run each second have nothing to do in a [`Moment`].
 
 use etcd_consensus::IdleState;
 
+use crate::checks::Outcome;
 use crate::network::Packet;
 use crate::rng::Rng;
 use crate::world::World;
@@ -73,13 +75,13 @@ impl Search {
 
 impl World {
     /// Simulates the time until `end`. Nothing fails, and no client sends a request.
-    pub(crate) fn rest_until(&mut self, end: u64) {
+    pub(crate) fn rest_until(&mut self, end: u64) -> Outcome {
         // A constant delay needs no random numbers, so that states can repeat.
         self.network.delay = 0;
         let timeout = self.now + REQUEST_TIMEOUT;
         let mut search = Search::new();
         while self.now < end {
-            self.tick();
+            self.tick()?;
             if self.now == timeout {
                 self.end_requests();
             }
@@ -90,6 +92,7 @@ impl World {
                 search = Search::new();
             }
         }
+        Ok(())
     }
 
     fn jump(&mut self, ticks: u64) {
@@ -103,7 +106,8 @@ impl World {
         let mut members = Vec::with_capacity(self.members.len());
         for member in self.members.values() {
             members.push(match &member.live {
-                Some(live) if !live.has_work() && !live.has_requests() && member.is_durable() => {
+                Some(live) if live.has_work() || live.has_requests() => return None,
+                Some(live) if member.is_durable() && member.is_introduced() && self.floors_rest(member) => {
                     Some(live.core.idle_state()?)
                 }
                 None if member.restart_at > end => None,
@@ -112,7 +116,7 @@ impl World {
         }
         Some(Moment {
             members,
-            operations: self.members.values().map(|member| member.disk.operations()).collect(),
+            operations: self.members.values().map(|member| member.dir.disk.operations()).collect(),
             packets: self.network.on_their_way(self.now),
             rng: self.rng.clone(),
         })

@@ -5,7 +5,7 @@ use etcd_sim::autopilot::{Flaw, Report, Schedule, Violation, run};
 
 use common::number;
 
-#[expect(dead_code, reason = "a schedule chooses its own number of members")]
+#[expect(dead_code, reason = "the autopilot has its own settings and numbers")]
 mod common;
 
 const SEEDS: u64 = 1_000;

@@ -7,7 +7,7 @@ use etcd_membership::{Change, Cluster, ClusterId, MemberId, TimelineId};
 use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb;
 
-use crate::kv::digest;
+use crate::history::digest;
 
 /// The log is compacted when it has this many entries, so most new members need a snapshot.
 const MAX_ENTRIES: usize = 24;
@@ -146,15 +146,4 @@ const PUBLISH: &[u8] = b"publish";
 /// Returns the entry with which a member publishes its name and client URLs.
 pub(super) fn publication(id: MemberId, name: &str) -> Bytes {
     [PUBLISH, &id.get().to_be_bytes(), name.as_bytes()].concat().into()
-}
-
-/// Returns the Raft form of a membership change.
-pub(super) fn encode(request_id: u64, change: &Change) -> raftpb::ConfChange {
-    let (kind, context) = change.encode();
-    raftpb::ConfChange {
-        id: request_id,
-        r#type: kind.to_wire(),
-        node_id: change.id().get(),
-        context: context.into(),
-    }
 }

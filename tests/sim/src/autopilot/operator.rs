@@ -8,9 +8,10 @@ use etcd_membership::{Change, Cluster, ClusterId, Member, MemberId, TimelineId};
 
 use super::checks::{Violation, require};
 use super::flaw::Flaw;
-use super::log::{Log, encode};
+use super::log::Log;
 use super::site::{Disk, Process, Site, size, url_of};
 use super::world::{Outcome, SITES, World};
+use crate::history::encode_change;
 
 /// The time in which a cluster must heal, in ticks. It includes the removal of a stuck learner.
 const HEALING: u64 = 1500;
@@ -262,7 +263,7 @@ impl World {
     }
 
     fn propose(&mut self, change: &Change) -> Outcome {
-        let change = encode(self.env.tag(), change);
+        let change = encode_change(self.env.tag(), change);
         let is_proposed = self.leader_core().is_some_and(|core| core.propose_conf_change(&change).is_ok());
         require(is_proposed, Violation::Expected("a leader"))
     }

@@ -5,11 +5,12 @@ use etcd_membership::{Member, MemberId};
 
 use super::checks::Event;
 use super::flaw::{self, Flaw};
-use super::log::{Log, encode};
+use super::log::Log;
 use super::member::Raft;
 use super::network::{Packet, Probes};
 use super::site::{Host, site_of};
 use super::world::{Env, duration, ticks};
+use crate::history::encode_change;
 
 /// The limit for a read barrier and the changes after it, in ticks.
 const JOB_TIMEOUT: u64 = 30;
@@ -148,7 +149,7 @@ impl PilotDriver {
             Some(join) => self.admit(join, host, log, raft, env)?,
         };
         let tag = env.tag();
-        raft.core.propose_conf_change(&encode(tag, &decision.change())).ok()?;
+        raft.core.propose_conf_change(&encode_change(tag, &decision.change())).ok()?;
         env.events.push(Event::Decided(host.index, decision));
         Some(Job { awaits: Some(tag), ..job })
     }
