@@ -12,7 +12,7 @@ pub(crate) fn without_copy(options: &Options, finding: &Finding) -> RepairError 
     let wal_dir =
         if location.has_wal_dir() { format!(" --wal-dir={}", path(&location.wal)) } else { String::new() };
     let hint = vec![
-        "nothing was changed; restore a backup into a new data directory:".to_owned(),
+        "no data was changed; restore a backup into a new data directory:".to_owned(),
         "  etcdutl snapshot restore BACKUP --data-dir=NEW".to_owned(),
         "or save what is still readable as a backup, and list what is lost:".to_owned(),
         format!("  etcdutl salvage {}{wal_dir} --output=BACKUP", path(&location.root)),

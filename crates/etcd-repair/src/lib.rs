@@ -21,7 +21,7 @@
 //! ```
 //!
 //! # Invariants
-//! - A member without peers gets no marker, and none of its files is changed.
+//! - A member without peers gets no marker, and this crate changes none of its files.
 //! - The corrupt database stays in place until a new one is complete and synced. It is only deleted when the new one
 //!   serves clients, and is known to have the same timeline.
 //! - After a crash at any time, the next start continues the repair, or repeats it.
