@@ -11,6 +11,8 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use rustix::io::Errno;
+
 /// A file or directory cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot {action} {path}")]
@@ -40,6 +42,13 @@ impl<T, E: Into<io::Error>> At<T> for Result<T, E> {
     fn at(self, action: &'static str, path: &Path) -> Result<T, FileError> {
         self.map_err(|source| FileError { action, path: path.to_owned(), source: source.into() })
     }
+}
+
+/// Returns whether the error of a read means that the disk has lost the data. File systems report a bad sector as `EIO`,
+/// and their own failed checks as `EBADMSG` or `EUCLEAN`. The same errors of a write or a sync prove nothing.
+pub fn is_data_loss(error: &io::Error) -> bool {
+    const EUCLEAN: Errno = Errno::from_raw_os_error(117);
+    matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG | EUCLEAN))
 }
 
 /// Syncs a directory, so that new names in it are durable.

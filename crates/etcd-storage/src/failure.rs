@@ -7,7 +7,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use redb::{CommitError, DatabaseError, StorageError};
-use rustix::io::Errno;
 
 use crate::{Bucket, NoSpace};
 
@@ -89,12 +88,10 @@ impl Failure {
     }
 }
 
-/// Returns whether the error of a read proves that the written bytes are gone. File systems report a bad sector as
-/// `EIO`, and their own failed checks as `EBADMSG` or `EUCLEAN`.
+/// Returns whether the error of a read proves that the written bytes are gone.
 pub(crate) fn proves_damage(error: &io::Error) -> bool {
-    const EUCLEAN: Errno = Errno::from_raw_os_error(117);
     matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof)
-        || matches!(Errno::from_io_error(error), Some(Errno::IO | Errno::BADMSG | EUCLEAN))
+        || etcd_files::is_data_loss(error)
 }
 
 fn is_lack_of_space(error: &(dyn Error + 'static)) -> bool {
@@ -116,6 +113,8 @@ fn io_error<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a io::Error> {
 
 #[cfg(test)]
 mod tests {
+    use rustix::io::Errno;
+
     use super::*;
     use crate::{DefragmentError, OpenError, ReadError, SnapshotError, WriteError};
 

@@ -47,6 +47,12 @@ pub enum Corruption {
     /// A record that looks torn, but a later write proves that it was synced.
     #[error("synced data is lost")]
     Hole,
+    /// The disk has lost data, for example in a bad sector. The offset is where the failed read began.
+    #[error("{}", io::Error::from_raw_os_error(*errno))]
+    Unreadable {
+        /// The error number of the read.
+        errno: i32,
+    },
 }
 
 /// The error of creating a log.

@@ -42,10 +42,12 @@
 //! four newest copies are kept. Sometimes a lost word can be restored instead; `decode.rs` explains when.
 //!
 //! Everything else is *corruption*: opening fails with an [error](OpenError::is_corruption) that names the place, and
-//! changes nothing. This includes single flipped bits where there is no checksum (in lengths, types and padding).
+//! changes nothing. This includes single flipped bits where there is no checksum (in lengths, types and padding), and
+//! sectors that the disk cannot read.
 //!
 //! So a log cannot show that it has lost its last write, or its end after the index of the storage. Only other
-//! members can. Go's etcd writes no markers, so a sector of zeros in its last segment always counts as torn.
+//! members can. Go's etcd writes no markers, so a sector of zeros in its last segment always counts as torn. So does a
+//! hole in a write with a value that contains the bytes of a sync marker: no marker after such a hole can be trusted.
 //!
 //! # Use
 //! ```

@@ -27,12 +27,27 @@ pub(crate) fn read(file: &dyn DiskFile, path: &Path) -> Result<Vec<u8>, OpenErro
     let mut block = vec![0; BLOCK.min(bytes.len())];
     for (target, offset) in bytes.chunks_mut(BLOCK).zip((0..).step_by(BLOCK)) {
         let block = &mut block[..target.len()];
-        file.read_at(block, offset).at(path)?;
+        read_at(file, path, block, offset)?;
         if !is_zero(block) {
             target.copy_from_slice(block);
         }
     }
     Ok(bytes)
+}
+
+/// Fills `buffer` from a segment. Data that the disk has lost is corruption, and never a torn tail: it may have been synced.
+pub(crate) fn read_at(
+    file: &dyn DiskFile,
+    path: &Path,
+    buffer: &mut [u8],
+    offset: u64,
+) -> Result<(), OpenError> {
+    file.read_at(buffer, offset).at(path).map_err(|error| match error.source.raw_os_error() {
+        Some(errno) if etcd_files::is_data_loss(&error.source) => {
+            OpenError::Damaged { path: error.path, offset, damage: Corruption::Unreadable { errno } }
+        }
+        _ => error.into(),
+    })
 }
 
 /// Opens a segment without a lock, and reads it.

@@ -55,6 +55,15 @@ impl SimDisk {
         self.lock().heal();
     }
 
+    /// Makes all reads of the byte at `offset` of a file fail with the error number `errno`, also after a crash. It replaces
+    /// the earlier such fault.
+    ///
+    /// # Errors
+    /// `NotFound` when there is no such file.
+    pub fn fail_reads(&self, path: &Path, offset: u64, errno: i32) -> io::Result<()> {
+        self.lock().fail_reads(path, offset, errno)
+    }
+
     /// Returns the number of writes, allocations and syncs so far.
     pub fn operations(&self) -> u64 {
         self.lock().operations()

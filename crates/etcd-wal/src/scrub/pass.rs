@@ -8,6 +8,7 @@ use crate::decode::{Decoder, Step, frame_size};
 use crate::disk::{Disk, DiskFile};
 use crate::error::At as _;
 use crate::inventory::Extent;
+use crate::read::read_at;
 use crate::segment::SegmentName;
 use crate::verify::TypeCheck;
 use crate::{Corruption, OpenError, Record};
@@ -103,7 +104,7 @@ impl Pass {
         let mut size = wanted.clamp(MIN_WINDOW, MAX_WINDOW).min(left);
         loop {
             let mut bytes = vec![0; size as usize];
-            file.read_at(&mut bytes, self.offset).at(path)?;
+            read_at(file, path, &mut bytes, self.offset)?;
             let start = self.offset;
             let (window, stop) = self
                 .decode(&bytes, extent.name)

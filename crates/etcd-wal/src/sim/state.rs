@@ -35,6 +35,14 @@ pub(super) struct Access {
     restarts: u64,
 }
 
+/// A byte of a file that cannot be read.
+#[derive(Clone, Copy, Debug)]
+struct BadByte {
+    inode: u64,
+    offset: u64,
+    errno: i32,
+}
+
 #[derive(Debug)]
 pub(super) struct State {
     nodes: BTreeMap<u64, Node>,
@@ -45,6 +53,7 @@ pub(super) struct State {
     pub(super) written_bytes: u64,
     pub(super) read_bytes: u64,
     fault: Option<(u64, Fault)>,
+    bad_byte: Option<BadByte>,
     powerless: bool,
 }
 
@@ -60,6 +69,7 @@ impl Default for State {
             written_bytes: 0,
             read_bytes: 0,
             fault: None,
+            bad_byte: None,
             powerless: false,
         }
     }
@@ -90,6 +100,11 @@ impl State {
 
     pub(super) fn fail_at(&mut self, n: u64, fault: Fault) {
         self.fault = Some((self.operations + n, fault));
+    }
+
+    pub(super) fn fail_reads(&mut self, path: &Path, offset: u64, errno: i32) -> io::Result<()> {
+        self.bad_byte = Some(BadByte { inode: self.find(path)?, offset, errno });
+        Ok(())
     }
 
     pub(super) fn heal(&mut self) {
@@ -227,6 +242,12 @@ impl State {
     }
 
     pub(super) fn read_at(&mut self, access: Access, buffer: &mut [u8], offset: u64) -> io::Result<()> {
+        let wanted = offset..offset.saturating_add(buffer.len() as u64);
+        if let Some(bad) =
+            self.bad_byte.filter(|bad| bad.inode == access.inode && wanted.contains(&bad.offset))
+        {
+            return Err(io::Error::from_raw_os_error(bad.errno));
+        }
         let file = self.file(access)?;
         let rest =
             usize::try_from(offset).ok().and_then(|offset| file.current.get(offset..)).unwrap_or_default();

@@ -234,3 +234,25 @@ fn the_newest_copies_of_torn_segments_are_kept() {
         assert!(copies.iter().any(|(_, bytes)| bytes == newest));
     }
 }
+
+#[test]
+fn a_bad_sector_is_corruption_also_in_the_last_write() {
+    use rustix::io::Errno;
+    let unclean = Errno::from_raw_os_error(117);
+    for (errno, is_loss) in [(Errno::IO, true), (Errno::BADMSG, true), (unclean, true), (Errno::NOMEM, false)]
+    {
+        let disk = SimDisk::new();
+        let wal = log(&disk, &[]);
+        let (last, errno) = (segments(&disk).pop().unwrap(), errno.raw_os_error());
+        let offset = last_write(&disk.read(&last).unwrap());
+        disk.fail_reads(&last, offset as u64, errno).unwrap();
+        let scrubbed = wal.scrubber().step(u64::MAX).unwrap_err();
+        drop(wal);
+        for error in [scrubbed, verify(&disk, dir(), 0).unwrap_err(), open(&disk, 0).err().unwrap()] {
+            let want = Corruption::Unreadable { errno };
+            let is_named =
+                matches!(&error, OpenError::Damaged { path, damage, .. } if *path == last && *damage == want);
+            assert_eq!((error.is_corruption(), is_named), (is_loss, is_loss), "{error}");
+        }
+    }
+}
