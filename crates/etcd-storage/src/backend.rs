@@ -88,9 +88,7 @@ impl Backend {
         }
         writer.unsynced += data.len();
         self.file.write(offset, data)?;
-        if offset == 0 {
-            self.checked.note_header(data);
-        }
+        self.checked.note_stored(offset, data);
         Ok(())
     }
 

@@ -4,6 +4,7 @@
 //! once, when the file is opened. This module remembers what was read then, and what is written later. A page that has
 //! changed since, is old, or belongs to another place never reaches redb. The cost is 1 MB for each GB of the file.
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::os::unix::fs::FileExt as _;
@@ -42,6 +43,9 @@ struct Expected {
     /// The last written header. It is in the first page, which redb only reads when it opens the file.
     header: Vec<u8>,
     checksums: Vec<u32>,
+    /// The pages that may differ in the file until their next write reaches it: those that wait for this write, and free ones
+    /// that the disk has changed. Only the scrub skips them. A read still compares them, because an older view may use them.
+    skipped: BTreeSet<usize>,
 }
 
 impl CheckedFile {
@@ -139,10 +143,16 @@ impl CheckedFile {
         Ok(())
     }
 
-    /// Returns whether no known page differs. It may be free, so this alone proves no loss.
-    pub(crate) fn matches(&self, offset: u64, data: &[u8]) -> bool {
-        checksums(offset, data)
-            .all(|(number, found)| [UNKNOWN, found].contains(&self.expected.read().checksum(number)))
+    /// Returns the checksum that a page should have in the file now, if that is known.
+    pub(crate) fn stored_checksum(&self, number: usize) -> Option<u32> {
+        let expected = self.expected.read();
+        Some(expected.checksum(number))
+            .filter(|&checksum| checksum != UNKNOWN && !expected.skipped.contains(&number))
+    }
+
+    /// Hides a page from the scrub until it is written again.
+    pub(crate) fn skip(&self, number: usize) {
+        self.expected.write().skipped.insert(number);
     }
 
     /// Returns the position after the last page with a known checksum, in bytes.
@@ -170,14 +180,24 @@ impl CheckedFile {
         }
     }
 
-    /// Remembers what was written to the beginning of the file.
-    pub(crate) fn note_header(&self, data: &[u8]) {
-        data[..data.len().min(PAGE)].clone_into(&mut self.expected.write().header);
+    /// Remembers the pages of a write, before it reaches the file.
+    pub(crate) fn note_write(&self, offset: u64, data: &[u8]) {
+        for (number, checksum) in checksums(offset, data) {
+            let mut expected = self.expected.write();
+            expected.set(number, checksum);
+            expected.skipped.insert(number);
+        }
     }
 
-    /// Remembers the pages of a write.
-    pub(crate) fn note_write(&self, offset: u64, data: &[u8]) {
-        checksums(offset, data).for_each(|(number, checksum)| self.expected.write().set(number, checksum));
+    /// Remembers that a write has reached the file.
+    pub(crate) fn note_stored(&self, offset: u64, data: &[u8]) {
+        let mut expected = self.expected.write();
+        if offset == 0 {
+            data[..data.len().min(PAGE)].clone_into(&mut expected.header);
+        }
+        for number in (offset as usize / PAGE..).take(data.len() / PAGE) {
+            expected.skipped.remove(&number);
+        }
     }
 
     /// Remembers the new length of the file.
@@ -185,6 +205,7 @@ impl CheckedFile {
         let mut expected = self.expected.write();
         expected.len = len;
         expected.checksums.truncate(len as usize / PAGE);
+        expected.skipped.retain(|&number| number < len as usize / PAGE);
     }
 
     fn damaged(&self, corruption: Corruption) -> io::Error {
@@ -214,10 +235,13 @@ impl Expected {
 }
 
 /// Returns the number and the checksum of each page in `data`, except the first one of the file.
-///
-/// It must not be CRC-32C. Each row ends with its own, which cancels any change of the row, so an old page could match.
 fn checksums(offset: u64, data: &[u8]) -> impl Iterator<Item = (usize, u32)> {
     debug_assert!(offset.is_multiple_of(PAGE as u64) && (offset == 0 || data.len().is_multiple_of(PAGE)));
     let pages = (offset as usize / PAGE..).zip(data.as_chunks::<PAGE>().0).filter(|(number, _)| *number > 0);
-    pages.map(|(number, page)| (number, (XxHash3_64::oneshot(page) as u32).max(UNKNOWN + 1)))
+    pages.map(|(number, page)| (number, page_checksum(page)))
+}
+
+/// It must not be CRC-32C. Each row ends with its own, which cancels any change of the row, so an old page could match.
+pub(crate) fn page_checksum(page: &[u8]) -> u32 {
+    (XxHash3_64::oneshot(page) as u32).max(UNKNOWN + 1)
 }

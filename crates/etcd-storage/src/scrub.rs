@@ -1,21 +1,22 @@
 //! The scrub: reads everything from the files, to find damage while other copies are still good.
 
+mod pages;
+
 use std::fs::File;
 use std::io;
 use std::ops::{Bound, ControlFlow, Range};
-use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
 use prost::Message;
-use tracing::warn;
 
 use crate::checked_file::{CheckedFile, PAGE};
 use crate::disk::Disk;
 use crate::files::forget_cached;
 use crate::values::Location;
 use crate::view::View;
-use crate::{Bucket, Corruption, Failure, ReadError, Storage, integrity};
+use crate::{Bucket, Corruption, ReadError, Storage};
 
 /// The maximum size of one read, and of the rows that are read from one commit, in bytes.
 const STEP_BYTES: u64 = 256 << 10;
@@ -121,7 +122,7 @@ impl Storage {
         check(disk.as_ref().ok_or(ReadError::Closed)?)
     }
 
-    /// Compares a part of the file with the checksums in memory. Reads through redb could come from its cache.
+    /// Compares a part of the file with the checksums in memory.
     fn scrub_pages(&self, file: &CheckedFile, position: &mut Position, limit: u64) -> Result<u64, ReadError> {
         let start = u64::from(position.next) * PAGE as u64;
         let end = file.known_len().min(*position.end.get_or_insert_with(|| file.known_len()));
@@ -129,14 +130,12 @@ impl Storage {
         if part.is_empty() {
             return Ok(position.next_part());
         }
-        // The first look can meet a running commit.
-        if has_pages(file, &part)
-            || self.between_commits(|disk| recheck_pages(&disk.file, &part))?.is_continue()
-        {
-            position.next = (part.end / PAGE as u64) as u32;
-        } else {
-            position.next_part();
+        if !pages::changed(file, part.clone())?.is_empty() {
+            // Commits wait while the file is verified. So this is done once, for all changed pages.
+            let suspects = pages::changed(file, part.start..end)?;
+            self.between_commits(|disk| pages::check_free(&disk.file, &suspects))?;
         }
+        position.next = (part.end / PAGE as u64) as u32;
         Ok(part.end - part.start)
     }
 }
@@ -188,26 +187,6 @@ fn scrub_dictionary(view: &View, position: &mut Position) -> Result<u64, ReadErr
         segment.read_dictionary().map_err(|source| view.segment_error(segment, source, corruption))?;
     position.next = id + 1;
     Ok(dictionary.len() as u64)
-}
-
-fn has_pages(file: &CheckedFile, part: &Range<u64>) -> bool {
-    let mut pages = vec![0; part.end.saturating_sub(part.start) as usize];
-    forget_cached(&file.file, part.clone());
-    file.file.read_exact_at(&mut pages, part.start).is_ok() && file.matches(part.start, &pages)
-}
-
-/// Looks at pages again. If one has changed, only redb knows whether it is in use, so the whole file is verified. Returns
-/// `Break` after that.
-fn recheck_pages(file: &Arc<CheckedFile>, part: &Range<u64>) -> Result<ControlFlow<()>, ReadError> {
-    if has_pages(file, &(part.start..part.end.min(file.known_len()))) {
-        return Ok(ControlFlow::Continue(()));
-    }
-    integrity::verify(file).map_err(|error| match Failure::of(&error) {
-        Failure::Corrupt(corruption) => ReadError::Corrupt(file.report(corruption)),
-        _ => file.read_error(error),
-    })?;
-    warn!(path = %file.path().display(), offset = part.start, "the disk has changed an unused page of the database");
-    Ok(ControlFlow::Break(()))
 }
 
 /// Reads the next rows of a bucket with their values.

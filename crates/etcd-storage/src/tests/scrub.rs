@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use super::{content, fill, flip, noise, open_manual, position_of, segment_files};
+use crate::checked_file::PAGE;
 use crate::{Batch, Bucket, ScrubPosition, Storage};
 
 fn whole_pass(storage: &Storage) -> Result<u64, crate::ReadError> {
@@ -50,8 +51,18 @@ fn a_changed_page_that_is_free_is_no_corruption() {
     (1..=2).for_each(|index| fill(&storage, index));
     let healthy = whole_pass(&storage).unwrap();
     assert!(healthy.abs_diff(storage.scrub_bytes()) < healthy / 10);
-    flip(&path, position_of(&path, &noise(1200, 100)));
-    whole_pass(&storage).unwrap();
+    let offsets = [1010, 1200].map(|seed| position_of(&path, &noise(seed, 100)));
+    let file = storage.shared().state.read().view.clone().unwrap().file.clone();
+    let is_compared = |offset| file.stored_checksum(offset as usize / PAGE).is_some();
+    assert_eq!(offsets.map(is_compared), [true; 2]);
+    offsets.into_iter().for_each(|offset| flip(&path, offset));
+    // Small steps show that the pass continues after these pages.
+    let (mut position, mut bytes) = (ScrubPosition::default(), 0);
+    while bytes == 0 || position != ScrubPosition::default() {
+        bytes += storage.scrub(&mut position, 1000).unwrap().bytes;
+    }
+    assert_eq!(bytes, healthy);
+    assert_eq!(offsets.map(is_compared), [false; 2], "the next pass would verify the file again");
     fill(&storage, 3);
     assert_eq!(storage.failure(), None);
 }
