@@ -10,7 +10,6 @@ use etcd_proto::etcdserverpb::compare::{CompareResult, CompareTarget, TargetUnio
 use crate::index::Span;
 use crate::key_index::Version;
 use crate::restore::StoredPair;
-use crate::revision::Revision;
 use crate::selection::FoundKey;
 use crate::view::View;
 use crate::{Budget, RangeError};
@@ -137,8 +136,7 @@ impl<'a> Condition<'a> {
     ) -> Result<bool, RangeError> {
         let flow = view.rows(found, |found, row| {
             budget.count_pair(row.len())?;
-            let Revision { main, sub } = found.version.modified;
-            let head = StoredPair::read(row).ok_or(RangeError::Damaged { main, sub })?;
+            let head = StoredPair::read(row).ok_or_else(|| view.mark_corrupt(found.version.modified))?;
             let subject = Subject::with_row(&found.version, &head);
             Ok(if self.holds_for(&subject) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
         })?;

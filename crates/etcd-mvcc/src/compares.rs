@@ -17,7 +17,6 @@ use crate::RangeError;
 use crate::compare::{Condition, Subject};
 use crate::index::Span;
 use crate::restore::StoredPair;
-use crate::revision::Revision;
 use crate::selection::FoundKey;
 use crate::view::View;
 
@@ -165,8 +164,8 @@ impl<'a> ComparedRanges<'a> {
             || {
                 let (ranges, found) = &mut *state.borrow_mut();
                 let _all = view.rows(found, |found, row| {
-                    let Revision { main, sub } = found.version.modified;
-                    let head = StoredPair::read(row).ok_or(RangeError::Damaged { main, sub })?;
+                    let head =
+                        StoredPair::read(row).ok_or_else(|| view.mark_corrupt(found.version.modified))?;
                     ranges.note(parts + part, &Subject::with_row(&found.version, &head));
                     Ok(ControlFlow::Continue(()))
                 })?;

@@ -21,7 +21,7 @@ pub enum RangeError {
         /// The sub revision: the number of the change in the transaction.
         sub: u32,
     },
-    /// The row of a revision is damaged.
+    /// A row that the caller has passed is damaged. A [`Store`](crate::Store) never returns this.
     #[error("row of revision {main}_{sub} is damaged")]
     Damaged {
         /// The main revision: the number of the transaction.
@@ -35,7 +35,7 @@ pub enum RangeError {
     /// The caller no longer needs the response.
     #[error("the response is not wanted any more")]
     Abandoned,
-    /// The storage could not be read.
+    /// The storage could not be read, or has a row that cannot be decoded. That counts as corruption, and stops it.
     #[error(transparent)]
     Storage(#[from] ReadError),
 }
@@ -43,7 +43,7 @@ pub enum RangeError {
 impl RangeError {
     /// Returns whether the storage is damaged or has stopped. Only another member can help then.
     pub const fn is_unreadable(&self) -> bool {
-        matches!(self, Self::Damaged { .. } | Self::Storage(_))
+        matches!(self, Self::Storage(_))
     }
 }
 
@@ -100,17 +100,9 @@ pub struct CommitError {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
-    /// The storage could not be read.
+    /// The storage could not be read, or has a row that is not valid. That counts as corruption, and stops it.
     #[error("could not read the key space")]
     Storage(#[from] ReadError),
-    /// A row is not valid.
-    #[error("bad row in bucket {bucket}: key {key:02x?}")]
-    Row {
-        /// The name of the bucket.
-        bucket: &'static str,
-        /// The key of the row.
-        key: Vec<u8>,
-    },
     /// The compaction thread could not be started.
     #[error("could not start the compaction thread")]
     Thread(#[source] std::io::Error),

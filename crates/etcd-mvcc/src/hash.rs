@@ -112,12 +112,12 @@ pub(crate) fn hash_kv(inner: &Inner, revision: i64) -> Result<HashKv, RangeError
     let any_live = inner.index.any_at(revision);
     let mut hasher = Hasher::new(compacted, revision);
     inner.storage.scan(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row| {
-        let change = Change::from_row_key(row.key()).ok_or(RangeError::Damaged { main: 0, sub: 0 })?;
+        let change = Change::from_row_key(row.key()).ok_or_else(|| row.mark_corrupt())?;
         if change.main > revision {
             return Ok(ControlFlow::Break(()));
         }
         let kept = change.main > compacted || !any_live || {
-            let key = StoredPair::of(change, row.head())?.key;
+            let key = StoredPair::read(row.head()).ok_or_else(|| row.mark_corrupt())?.key;
             inner.index.modified_at(key, Revision::end_of(revision)) == Some(change.revision())
         };
         hasher.add(change, kept, |hash| row.extend_checksum(hash));

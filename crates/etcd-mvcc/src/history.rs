@@ -122,7 +122,7 @@ impl<F: FnMut(&[u8]) -> bool> Reader<F> {
 
     /// Adds the event of a row if its key is wanted. Only then is a large value read.
     fn take(&mut self, change: Change, row: &Row<'_>) -> Result<(), RangeError> {
-        let head = StoredPair::of(change, row.head())?;
+        let head = StoredPair::read(row.head()).ok_or_else(|| row.mark_corrupt())?;
         if !(self.wanted)(head.key) {
             return Ok(());
         }
@@ -132,8 +132,7 @@ impl<F: FnMut(&[u8]) -> bool> Reader<F> {
             let pair = KeyValue { key, mod_revision: change.main, ..KeyValue::default() };
             Event { r#type: EventType::Delete as i32, kv: Some(pair), prev_kv: None }
         } else {
-            let Revision { main, sub } = change.revision();
-            let pair = KeyValue::decode(row.to_bytes()?).map_err(|_| RangeError::Damaged { main, sub })?;
+            let pair = KeyValue::decode(row.to_bytes()?).map_err(|_| row.mark_corrupt())?;
             Event { r#type: EventType::Put as i32, kv: Some(pair), prev_kv: None }
         };
         self.events.push(event);

@@ -138,9 +138,8 @@ impl View<'_> {
         let mut pairs = Vec::with_capacity(found.len());
         let _all = self.rows(found, |found, row| {
             budget.count_pair(row.len())?;
-            let Revision { main, sub } = found.version.modified;
             let row = Bytes::copy_from_slice(row);
-            pairs.push(KeyValue::decode(row).map_err(|_| RangeError::Damaged { main, sub })?);
+            pairs.push(KeyValue::decode(row).map_err(|_| self.mark_corrupt(found.version.modified))?);
             Ok(ControlFlow::Continue(()))
         })?;
         Ok(pairs)

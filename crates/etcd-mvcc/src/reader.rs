@@ -213,8 +213,8 @@ impl RangeReader {
                 let flow = visit(row);
                 progress.shown += 1;
                 if flow.is_break() {
-                    let Revision { main, sub } = found.version.modified;
-                    let head = StoredPair::read(row).ok_or(RangeError::Damaged { main, sub })?;
+                    let head =
+                        StoredPair::read(row).ok_or_else(|| view.mark_corrupt(found.version.modified))?;
                     progress.after = Bytes::copy_from_slice(head.key);
                 }
                 Ok(flow)

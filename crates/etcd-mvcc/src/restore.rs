@@ -52,7 +52,7 @@ pub(crate) fn restore(storage: &Storage) -> Result<Restored, OpenError> {
                 loader.add(head.key, change, head.created, head.version);
                 Ok(ControlFlow::Continue(()))
             }
-            _ => Err(OpenError::Row { bucket: Bucket::KEY.name(), key: row.key().to_vec() }),
+            _ => Err(OpenError::Storage(row.mark_corrupt())),
         }
     })?;
     // The latest row may have been a tombstone that was removed by a compaction.
@@ -71,7 +71,7 @@ fn read_compaction(storage: &Storage, name: &str) -> Result<i64, OpenError> {
     let Some(row) = storage.get(Bucket::META, name.as_bytes())? else { return Ok(-1) };
     let change = Change::from_row_key(&row)
         .filter(|change| change.main <= MAX_REVISION)
-        .ok_or_else(|| OpenError::Row { bucket: Bucket::META.name(), key: name.as_bytes().to_vec() })?;
+        .ok_or_else(|| storage.mark_row_corrupt(Bucket::META, name.as_bytes()))?;
     Ok(change.main)
 }
 

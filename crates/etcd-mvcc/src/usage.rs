@@ -131,6 +131,7 @@ fn read_heads(
     mut visit: impl FnMut(Head<'_>) -> Result<(), RangeError>,
 ) -> Result<(), RangeError> {
     snapshot.scan(Bucket::KEY, Bound::Unbounded, Bound::Unbounded, |row| {
-        Head::new(row.key(), row.head(), row.value_len()).and_then(&mut visit).map(ControlFlow::Continue)
+        let head = Head::new(row.key(), row.head(), row.value_len()).map_err(|_| row.mark_corrupt())?;
+        visit(head).map(ControlFlow::Continue)
     })
 }

@@ -89,8 +89,14 @@ impl<'a> View<'a> {
         if let Some(pair) = self.pending(revision) {
             return Ok(pair.clone());
         }
-        let Revision { main, sub } = revision;
-        KeyValue::decode(self.stored_row(revision)?).map_err(|_| RangeError::Damaged { main, sub })
+        KeyValue::decode(self.stored_row(revision)?).map_err(|_| self.mark_corrupt(revision))
+    }
+
+    /// Stops the storage because the row of `revision` cannot be decoded.
+    ///
+    /// A missing row is no such proof: a compaction or a received database can remove it during a read.
+    pub(crate) fn mark_corrupt(&self, revision: Revision) -> RangeError {
+        self.inner.storage.mark_row_corrupt(Bucket::KEY, &revision.row_key()).into()
     }
 
     /// Returns the row that was written at `revision`. The changes of an open transaction have no rows yet.

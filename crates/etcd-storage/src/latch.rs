@@ -8,7 +8,7 @@ use std::task::{Poll, Waker};
 use parking_lot::Mutex;
 use tracing::error;
 
-use crate::{Corruption, Failure, ReadError, Storage};
+use crate::{Bucket, Corruption, Failure, ReadError, Storage};
 
 /// The first corruption and the first failed commit of a storage. Neither is ever cleared.
 pub(crate) struct Latch {
@@ -44,6 +44,13 @@ impl Storage {
     /// Stops the storage because of damage that the caller has proven. What the storage finds stops it anyway.
     pub fn mark_corrupt(&self, corruption: Corruption) {
         self.shared().latch.mark_corrupt(corruption);
+    }
+
+    /// Stops the storage because the caller cannot decode a row. Returns [`ReadError::Corrupt`] for it.
+    pub fn mark_row_corrupt(&self, bucket: Bucket, key: &[u8]) -> ReadError {
+        let corruption = Corruption::row(&self.shared().latch.path, bucket, key);
+        self.mark_corrupt(corruption.clone());
+        ReadError::Corrupt(corruption)
     }
 
     /// Checks that no corruption was found so far. It reads no file.

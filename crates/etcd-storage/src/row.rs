@@ -42,6 +42,12 @@ impl<'a> Row<'a> {
         }
     }
 
+    /// Like [`Storage::mark_row_corrupt`](crate::Storage::mark_row_corrupt). The row can also be from a file that no storage has
+    /// open.
+    pub fn mark_corrupt(&self) -> ReadError {
+        self.view.corrupt(self.bucket, self.key)
+    }
+
     /// Returns a copy of the whole value.
     ///
     /// # Errors

@@ -40,13 +40,14 @@ fn rows_with_too_high_revisions_are_refused() {
         let opened = open_with(Bucket::KEY, compaction_row(main), pair(created, version));
         match opened {
             Ok(revision) => assert!(is_valid && revision == 7, "{main} {created} {version}"),
-            Err(OpenError::Row { .. }) => assert!(!is_valid, "{main} {created} {version}"),
-            Err(error) => panic!("{error:?}"),
+            Err(error) => {
+                assert!(!is_valid && Failure::of(&error).is_corruption(), "{main} {created} {version}")
+            }
         }
     }
     for name in [SCHEDULED, FINISHED] {
         let opened = open_with(Bucket::META, name.into(), compaction_row(i64::MAX));
-        assert!(matches!(opened, Err(OpenError::Row { .. })), "{name}");
+        assert!(Failure::of(&opened.unwrap_err()).is_corruption(), "{name}");
     }
 }
 
@@ -66,6 +67,31 @@ fn after_a_corruption_not_even_the_index_is_served() {
     ];
     assert!(errors.iter().all(|error| error.as_ref().is_some_and(RangeError::is_unreadable)), "{errors:?}");
     assert!(Failure::of(&fixture.begin().commit().unwrap_err()).is_corruption());
+}
+
+#[test]
+fn a_row_that_cannot_be_decoded_stops_the_storage() {
+    type Read = fn(&Store) -> Box<dyn Error>;
+    const LIMIT: HistoryLimit = HistoryLimit { rows: 9, bytes: 999 };
+    let reads: [Read; 6] = [
+        |store| store.range(&range("a", "")).unwrap_err().into(),
+        |store| store.range(&range("a", "z")).unwrap_err().into(),
+        |store| store.history(1, LIMIT, |_| true).unwrap_err().into(),
+        |store| store.hash_kv(0).unwrap_err().into(),
+        |store| store.usage(&<_>::default(), || true).unwrap_err().into(),
+        |store| store.reload().unwrap_err().into(),
+    ];
+    for (number, read) in reads.into_iter().enumerate() {
+        let mut fixture = Fixture::new();
+        fixture.put("a", "1");
+        let mut batch = Batch::new(100);
+        batch.put(Bucket::KEY, compaction_row(2), vec![0xff]);
+        batch.put(Bucket::KEY, "no revision", pair(2, 1));
+        fixture.storage.write(batch).unwrap();
+        let failure = Failure::of(&*read(&fixture.store));
+        assert!(failure.is_corruption(), "{number}: {failure}");
+        assert_eq!(fixture.storage.failure(), Some(failure), "{number}");
+    }
 }
 
 /// Returns the current keys, the keys at an earlier revision, the history and the hash.
