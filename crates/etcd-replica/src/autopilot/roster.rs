@@ -13,6 +13,14 @@ const FILE: &str = "roster";
 #[derive(Debug, Clone)]
 pub(crate) struct RosterFile(PathBuf);
 
+/// Keeps the file up to date.
+pub(super) struct RosterWriter {
+    file: RosterFile,
+    stored: Roster,
+    /// Whether the last write has failed. Only the first failure is logged.
+    has_failed: bool,
+}
+
 impl RosterFile {
     pub(crate) fn new(snap_dir: &Path) -> Self {
         Self(snap_dir.join(FILE))
@@ -26,12 +34,9 @@ impl RosterFile {
         })
     }
 
-    /// Replaces the roster, on a thread that may block.
-    pub(super) async fn store(&self, roster: Roster) {
-        let file = self.clone();
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || file.write(&roster)).await {
-            warn!(%error, kind = %error.kind(), "autopilot cannot store which members have an autopilot");
-        }
+    /// Returns a writer for the changes after `stored`.
+    pub(super) fn writer(&self, stored: Roster) -> RosterWriter {
+        RosterWriter { file: self.clone(), stored, has_failed: false }
     }
 
     fn read(&self) -> Result<Roster, FileError> {
@@ -41,5 +46,46 @@ impl RosterFile {
 
     fn write(&self, roster: &Roster) -> Result<(), FileError> {
         etcd_files::replace(&self.0, &serde_json::to_vec(roster).at("write", &self.0)?)
+    }
+}
+
+impl RosterWriter {
+    /// Replaces the roster on a thread that may block, unless the file has it. After a failure, the next call tries again.
+    pub(super) async fn store(&mut self, roster: Roster) {
+        if roster == self.stored {
+            return;
+        }
+        let file = self.file.clone();
+        match tokio::task::spawn_blocking(move || file.write(&roster).map(|()| roster)).await {
+            Ok(Ok(stored)) => (self.stored, self.has_failed) = (stored, false),
+            Ok(Err(error)) if !self.has_failed => {
+                self.has_failed = true;
+                warn!(%error, kind = %error.kind(), "autopilot cannot store which members have an autopilot");
+            }
+            // The panic handler reports a panic.
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_failed_write_is_repeated() {
+        let directory = tempfile::tempdir().unwrap();
+        let snap_dir = directory.path().join("snap");
+        let file = RosterFile::new(&snap_dir);
+        let mut writer = file.writer(Roster::default());
+        let roster: Roster = serde_json::from_str(r#"{"2":false}"#).unwrap();
+        writer.store(roster.clone()).await;
+        std::fs::create_dir(&snap_dir).unwrap();
+        writer.store(roster.clone()).await;
+        assert_eq!(file.load(), roster);
+
+        std::fs::remove_file(&file.0).unwrap();
+        writer.store(roster).await;
+        assert!(!file.0.exists(), "a stored roster is not written again");
     }
 }

@@ -12,18 +12,16 @@ impl Autopilot {
     /// Passes the results of each round to the pilot, and publishes its status.
     pub(super) async fn run_rounds(&self) -> Infallible {
         self.publish_status();
+        let mut writer = self.deps.roster.writer(self.with_pilot(|pilot, _| pilot.roster()));
         loop {
             let round = self.round().await;
-            let changed_roster = self.with_pilot(|pilot, view| {
-                let before = pilot.roster();
+            let roster = self.with_pilot(|pilot, view| {
                 pilot.observe(view, round);
-                Some(pilot.roster()).filter(|after| *after != before)
+                pilot.roster()
             });
             self.publish_status();
             self.observed.notify_one();
-            if let Some(roster) = changed_roster {
-                self.deps.roster.store(roster).await;
-            }
+            writer.store(roster).await;
             sleep(self.options.timings.pause()).await;
         }
     }
