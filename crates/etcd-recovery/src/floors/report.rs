@@ -34,7 +34,8 @@ pub enum Verdict {
     /// The report is for another member, cluster or timeline. It was ignored.
     Foreign,
     /// This member is below a floor, but the floor may belong to another history with the same ids. For example, this
-    /// member is restored already, and the peer is not. It must not exchange Raft messages with the peer, and asks again.
+    /// member is restored already, and the peer is not. Or the peer is not known as a member. This member must not
+    /// exchange Raft messages with the peer, and asks again.
     Unproven,
     /// This member must never use its id again.
     Behind(Behind),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use etcd_membership::{Cluster, Member, MemberId, OriginId, Timeline};
-use etcd_proto::raftpb::Message;
+use etcd_proto::raftpb::{Message, MessageType};
 
 use super::floor::OwnEntries;
 use super::{Behind, Floor, Record, Report, Verdict};
@@ -23,6 +23,9 @@ pub struct Floors {
     own_entries: OwnEntries,
     passed: BTreeSet<MemberId>,
     unproven: BTreeSet<MemberId>,
+    /// The peers whose last report had the timeline id of this member, or the same origin while both had no id. Any other
+    /// peer may be left over from before a restore. Its floor would lock out its restored successor.
+    alike: BTreeSet<MemberId>,
     behind: Option<Behind>,
     version: u64,
     events: u64,
@@ -56,7 +59,7 @@ impl Floors {
         }
         let floor = record.floor_of(local);
         let behind = (!start.reaches(floor)).then_some(Behind { witness: local, floor, log: start });
-        let (own_entries, passed, unproven) = Default::default();
+        let (own_entries, passed, unproven, alike) = Default::default();
         let mut floors = Self {
             record,
             start,
@@ -64,6 +67,7 @@ impl Floors {
             own_entries,
             passed,
             unproven,
+            alike,
             behind,
             version: 1,
             events: 0,
@@ -104,7 +108,7 @@ impl Floors {
     /// Records a message that this member wants to send. Returns `false` if it must be dropped.
     pub fn send(&mut self, message: &Message) -> bool {
         let to = MemberId::new(message.to);
-        if !self.has_passed(to) {
+        if !self.has_passed(to) || (is_vote(message) && self.abstains()) {
             return false;
         }
         self.claimed = self.claimed.merged(Floor::claimed_in(message));
@@ -139,17 +143,23 @@ impl Floors {
         }
     }
 
-    /// Compares this member with the report of a peer, and adopts the floors of the others. The caller must limit the
-    /// number of different senders.
+    /// Compares this member with the report of a peer, and adopts the floors of the others. Only a member is believed,
+    /// unless this one is empty. The caller must limit the number of different senders.
     pub fn judge(&mut self, report: &Report) -> Verdict {
         let Record { cluster, timeline, local, .. } = self.record;
         let is_for_us = report.cluster == cluster && report.to == local && report.from != local;
         if !is_for_us || report.timeline.conflicts_with(timeline) {
             return Verdict::Foreign;
         }
-        let is_same_history = have_one_id(timeline, report.timeline);
+        let has_same_id = have_one_id(timeline, report.timeline);
+        if has_same_id || timeline == report.timeline {
+            self.alike.insert(report.from);
+        } else {
+            self.alike.remove(&report.from);
+        }
+        let is_proof = has_same_id && self.is_member(report.from);
         match self.behind.or_else(|| self.compare(report)) {
-            Some(behind) if self.behind.is_some() || is_same_history || self.is_empty() => {
+            Some(behind) if self.behind.is_some() || is_proof || self.is_empty() => {
                 self.events += u64::from(self.behind.replace(behind).is_none());
                 return Verdict::Behind(behind);
             }
@@ -157,9 +167,9 @@ impl Floors {
                 self.events += u64::from(self.unproven.insert(report.from));
                 return Verdict::Unproven;
             }
-            _ => self.pass(report.from),
+            _ => self.admit(report.from),
         }
-        if is_same_history {
+        if is_proof {
             for (member, floor) in report.floors.iter().filter(|(member, _)| **member != local) {
                 self.raise(*member, *floor);
             }
@@ -167,10 +177,11 @@ impl Floors {
         Verdict::Pass
     }
 
-    /// Lets a peer pass that keeps no floors: a member of Go's etcd, or of an older release.
+    /// Lets a peer pass that keeps no floors: a member of Go's etcd, or of an older release. Its history is not known, so
+    /// its messages raise no floor.
     pub fn pass(&mut self, peer: MemberId) {
-        self.unproven.remove(&peer);
-        self.events += u64::from(self.passed.insert(peer));
+        self.alike.remove(&peer);
+        self.admit(peer);
     }
 
     /// Returns whether this member may exchange Raft messages with a peer.
@@ -214,6 +225,19 @@ impl Floors {
         self.events
     }
 
+    fn admit(&mut self, peer: MemberId) {
+        self.unproven.remove(&peer);
+        self.events += u64::from(self.passed.insert(peer));
+    }
+
+    /// Returns whether this member must stay out of elections: it has probably lost a part of its log, and only a timeline
+    /// id is missing for the proof. A restored or forced member differs from its old peers in its id, origin or term.
+    fn abstains(&self) -> bool {
+        self.record.timeline.id.is_none()
+            && self.start.reaches(Floor::HAS_RUN)
+            && self.unproven.intersection(&self.alike).any(|peer| self.is_member(*peer))
+    }
+
     fn compare(&self, report: &Report) -> Option<Behind> {
         let is_first = !self.passed.contains(&report.from);
         let at_start = is_first.then_some((self.start, report.witnessed));
@@ -231,7 +255,7 @@ impl Floors {
     }
 
     fn witness(&mut self, peer: MemberId, floor: Floor) {
-        if peer != self.record.local && self.is_member(peer) {
+        if self.alike.contains(&peer) && self.is_member(peer) {
             let known = self.record.witnessed.entry(peer).or_default();
             *known = known.merged(floor);
             self.raise(peer, floor);
@@ -250,6 +274,12 @@ impl Floors {
     fn is_member(&self, id: MemberId) -> bool {
         self.record.members.iter().any(|member| member.id == id)
     }
+}
+
+/// Returns whether a message asks for a vote, or grants one.
+fn is_vote(message: &Message) -> bool {
+    use MessageType::{MsgPreVote, MsgPreVoteResp, MsgVote, MsgVoteResp};
+    matches!(message.r#type(), MsgPreVote | MsgPreVoteResp | MsgVote | MsgVoteResp) && !message.reject
 }
 
 /// Returns whether two histories are known to be the same. It is not enough that they do not conflict: a restored member

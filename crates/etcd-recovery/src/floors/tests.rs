@@ -44,7 +44,7 @@ fn message(kind: MessageType, from: u64, to: u64, position: Floor) -> Message {
 /// Returns a leader that has seen member 2 acknowledge this committed position.
 fn leader(history: &str, position: Floor) -> Floors {
     let mut leader = start(1, history, position);
-    leader.pass(id(2));
+    assert_eq!(tell(&start(2, history, position), &mut leader), Verdict::Pass);
     assert!(leader.receive(&message(MessageType::MsgAppResp, 2, 1, position)));
     assert!(leader.send(&message(MessageType::MsgHeartbeat, 1, 2, position)));
     leader
@@ -75,7 +75,7 @@ fn only_synced_promises_and_committed_indexes_are_floors() {
     ] {
         let message = Message { reject, ..message(kind, 1, 2, position) };
         let (mut first, mut second) = (start(1, TIMELINE, nothing), start(2, TIMELINE, nothing));
-        first.pass(id(2));
+        assert_eq!([tell(&second, &mut first), tell(&first, &mut second)], [Verdict::Pass; 2]);
         assert!(first.send(&message) && second.receive(&message));
         assert_eq!([1, 2].map(|member| first.record().floor_of(id(member))), [sender, receiver], "{kind:?}");
         assert_eq!([1, 2].map(|member| second.record().floor_of(id(member))), [sender, nothing], "{kind:?}");
@@ -138,6 +138,72 @@ fn a_restored_member_passes_when_its_peer_is_restored_too() {
     assert_eq!(restored.unproven().len(), 1);
     assert_eq!(tell(&start(1, "b/", at(1, 3)), &mut restored), Verdict::Pass);
     assert!(restored.unproven().is_empty() && restored.has_passed(id(1)));
+}
+
+#[test]
+fn an_old_member_leaves_no_floor_for_its_restored_successor() {
+    // `None` is a member of Go's etcd. It may also take the place of one that has sent a report.
+    for (ours, theirs, is_witnessed) in [
+        ("b/a", None, false),
+        ("b/a", Some("/"), false),
+        ("b/", Some("/"), false),
+        ("b/a", Some("/a"), true),
+        ("/", Some("/"), true),
+    ] {
+        let mut member = start(1, ours, at(2, 5));
+        assert_eq!(tell(&start(3, ours, at(1, 3)), &mut member), Verdict::Pass);
+        match theirs {
+            Some(theirs) => assert_eq!(tell(&start(3, theirs, at(57, 90)), &mut member), Verdict::Pass),
+            None => member.pass(id(3)),
+        }
+        assert!(member.receive(&message(MessageType::MsgAppResp, 3, 1, at(57, 90))));
+        assert!(member.send(&message(MessageType::MsgHeartbeat, 1, 3, at(58, 5))));
+        let verdict = tell(&member, &mut start(3, "b/", at(1, 3)));
+        assert_eq!(verdict == Verdict::Unproven, is_witnessed, "{ours} {theirs:?}");
+    }
+}
+
+#[test]
+fn a_member_that_has_gone_back_without_a_timeline_id_elects_nobody() {
+    use MessageType::*;
+    for (ours, theirs, log, votes) in [
+        ("/", "/", at(5, 89), false),
+        // Restored by Go's etcdutl, restored by us, and forced; each before or after it has run.
+        ("/", "/", at(1, 3), true),
+        ("/b", "/", at(2, 5), true),
+        ("b/", "/", at(2, 4), true),
+        ("b/", "b/a", at(2, 4), true),
+        ("/b", "/", at(5, 89), true),
+    ] {
+        let mut member = start(2, ours, log);
+        member.pass(id(3));
+        assert_eq!(tell(&leader(theirs, at(5, 90)), &mut member), Verdict::Unproven);
+        for kind in [MsgPreVote, MsgPreVoteResp, MsgVote, MsgVoteResp] {
+            assert_eq!(
+                member.send(&message(kind, 2, 3, at(6, 0))),
+                votes,
+                "{ours} {theirs} {log:?} {kind:?}"
+            );
+        }
+        assert!(member.send(&message(MsgHeartbeatResp, 2, 3, at(6, 0))));
+        assert_eq!(tell(&start(1, ours, log), &mut member), Verdict::Pass);
+        assert!(member.send(&message(MsgVote, 2, 3, at(6, 0))));
+    }
+}
+
+#[test]
+fn only_an_empty_member_believes_a_stranger() {
+    let report = |history, to| Report { from: id(9), ..leader(history, at(5, 90)).report_for(id(to)) };
+    for history in [TIMELINE, "/"] {
+        let mut member = start(2, history, at(5, 89));
+        member.pass(id(3));
+        assert_eq!(member.judge(&report(history, 2)), Verdict::Unproven);
+        assert!(member.send(&message(MessageType::MsgVote, 2, 3, at(6, 0))));
+    }
+    let mut third = start(3, TIMELINE, at(5, 90));
+    assert_eq!(third.judge(&report(TIMELINE, 3)), Verdict::Pass);
+    assert_eq!(third.record().floor_of(id(2)), Floor::default());
+    assert!(matches!(start(2, "/", at(0, 0)).judge(&report(TIMELINE, 2)), Verdict::Behind(_)));
 }
 
 #[test]

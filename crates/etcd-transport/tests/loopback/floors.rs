@@ -23,7 +23,8 @@ async fn start(id: u64, index: u64) -> (TestMember, Gate) {
         Floors::new(&cluster, MemberId::new(id), timeline, Floor { term: 2, index, log_term: 2 }, stored)
     };
     let mut earlier = begin(None);
-    earlier.pass(MemberId::new(2));
+    let second = Floors::new(&cluster, MemberId::new(2), timeline, Floor::default(), None);
+    earlier.judge(&second.report_for(MemberId::new(1)));
     earlier.send(&Message { commit: 9, ..heartbeat(1, 2, 0) });
     let gate = Gate::new(begin(Some(earlier.record())));
     gate.set_locked(false);
