@@ -61,10 +61,13 @@ pub enum Refusal {
     /// It is sending another database, or has just sent one.
     #[error("it is busy with another database")]
     Busy,
+    /// The member still runs Raft, so somebody else has asked in its name. Or the end of its stream is not noticed yet.
+    #[error("it still has a Raft stream from this member")]
+    Running,
 }
 
 impl Donor<'_> {
-    /// Decides a request. The driver adds [`Refusal::Busy`].
+    /// Decides a request. The driver adds [`Refusal::Running`] and [`Refusal::Busy`].
     ///
     /// # Errors
     /// If the database must not be sent.
@@ -94,6 +97,7 @@ fn knows_as_much(donor: Timeline, member: Timeline) -> bool {
     match (member.id, member.origin) {
         (Some(_), _) => donor.id.is_some(),
         (None, Some(origin)) => origin == OriginId::EMPTY || donor.origin.is_some(),
+        // A cluster with a member of Go's etcd may never get a timeline. The corrupt database is kept for good then.
         (None, None) => true,
     }
 }

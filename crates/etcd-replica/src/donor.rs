@@ -59,6 +59,10 @@ impl DonorNode for DatabaseDonor {
             is_in_doubt: self.storage.failure().is_some() || self.checker.is_in_doubt(),
         };
         donor.decide(&request)?;
+        // Requests in the name of a healthy member would take the turns from the damaged one.
+        if self.log.transport.has_stream_from(request.member_id) {
+            return Err(Refusal::Running);
+        }
         let (turn, storage) = (self.turns.take(Instant::now()).ok_or(Refusal::Busy)?, self.storage.clone());
         let pinned = tokio::task::spawn_blocking(move || pin(&storage, turn)).await;
         let (metadata, database) = pinned.map_err(|_| Refusal::InDoubt)?.map_err(|error| {

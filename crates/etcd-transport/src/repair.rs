@@ -13,6 +13,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse as _, Response};
 use axum::routing::post;
 use axum::{Json, Router};
+use etcd_membership::MemberId;
 use etcd_proto::raftpb::Message;
 use etcd_recovery::{Refusal, Reply, Request};
 use http::{Method, StatusCode};
@@ -53,9 +54,15 @@ impl Transport {
     /// Sends a snapshot message and its database to a peer that has asked for it. The node gets no report. If there is no
     /// such peer, `source` is dropped at once.
     pub fn send_database(&self, message: Message, source: Box<dyn SnapshotSource>) {
-        if let Some(peer) = self.inner.peer(etcd_membership::MemberId::new(message.to)) {
+        if let Some(peer) = self.inner.peer(MemberId::new(message.to)) {
             peer.send_database(message, source);
         }
+    }
+
+    /// Returns whether a Raft stream comes from the URL of a peer. Only streams that this member has opened count, so a
+    /// stranger cannot feign one. A silent stream ends after the read timeout.
+    pub fn has_stream_from(&self, peer: MemberId) -> bool {
+        self.inner.peer(peer).is_some_and(|peer| peer.is_streaming())
     }
 
     /// Returns the routes of a member that waits for a database, instead of [`Transport::router`]. The database goes to

@@ -56,6 +56,8 @@ pub(crate) struct Peer {
     msgapp: Outbox,
     message: Outbox,
     pipeline: mpsc::Sender<Message>,
+    /// The number of open streams that this member has requested from the peer.
+    read_streams: AtomicU32,
     /// Whether a snapshot is being sent to this peer.
     snapshot: AtomicBool,
     /// The number of failed snapshots since the last successful one.
@@ -79,6 +81,7 @@ impl Peer {
             msgapp: Outbox::new(options.stream_queue, options.stream_queue_bytes),
             message: Outbox::new(options.stream_queue, options.stream_queue_bytes),
             pipeline,
+            read_streams: AtomicU32::new(0),
             snapshot: AtomicBool::new(false),
             failed_snapshots: AtomicU32::new(0),
             cancel: shared.cancel.child_token(),
@@ -133,6 +136,10 @@ impl Peer {
     fn post(&self, message: Option<Message>) -> Pushed {
         let Some(message) = message else { return Pushed::Queued };
         if self.pipeline.try_send(message).is_ok() { Pushed::Queued } else { Pushed::Full }
+    }
+
+    pub(crate) fn is_streaming(&self) -> bool {
+        self.read_streams.load(Ordering::Relaxed) > 0
     }
 
     /// Wakes up the streams, so that they send the queued messages.

@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -64,7 +65,9 @@ pub(super) async fn run(peer: Arc<Peer>, kind: StreamKind) {
                 peer.reconnected();
                 info!(peer_id = %peer.id, stream = kind.name(), url = %url, "established TCP streaming connection with remote peer");
                 let opened = Instant::now();
+                peer.read_streams.fetch_add(1, Ordering::Relaxed);
                 let error = stream.pump(&peer).await;
+                peer.read_streams.fetch_sub(1, Ordering::Relaxed);
                 warn!(peer_id = %peer.id, stream = kind.name(), url = %url, %error, "lost TCP streaming connection with remote peer");
                 if !matches!(error, ReadError::Closed) {
                     peer.status.deactivate("read", url.as_str(), &error.to_string());

@@ -255,3 +255,21 @@ async fn a_connection_is_closed_if_the_peer_reads_nothing() {
     member.node.until("the report", |notes| (!notes.unreachable.is_empty()).then_some(())).await;
     member.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_peer_has_a_stream_until_it_stops() {
+    let (a, b) = (TestMember::start(1).await, TestMember::start(2).await);
+    let peer = b.id;
+    let until = async |expected| {
+        let mut polls = tokio::time::interval(Duration::from_millis(5));
+        while a.transport.has_stream_from(peer) != expected {
+            polls.tick().await;
+        }
+    };
+    assert!(!a.transport.has_stream_from(peer));
+    pair(&a, &b);
+    tokio::time::timeout(crate::support::DEADLINE, until(true)).await.expect("a stream");
+    b.stop().await;
+    tokio::time::timeout(crate::support::DEADLINE, until(false)).await.expect("the end of the stream");
+    a.stop().await;
+}
