@@ -24,6 +24,8 @@ use seeds::Seeds;
 pub struct Newcomer {
     id: MemberId,
     old_data: Option<OldData>,
+    /// See [`Newcomer::with_blank_data`].
+    is_blank: bool,
     /// See [`Phase::Empty`].
     founders: Vec<Member>,
     bar: Option<Bar>,
@@ -59,12 +61,18 @@ impl Newcomer {
     /// Creates an empty member.
     pub fn new(id: MemberId) -> Self {
         let wait = Wait::UnknownSeeds("this member has just started".to_owned());
-        Self { id, old_data: None, founders: Vec::new(), bar: None, voters: 0, wait }
+        Self { id, old_data: None, is_blank: false, founders: Vec::new(), bar: None, voters: 0, wait }
     }
 
     /// Creates a member with old data. Its only steps are [`Step::Wait`] and [`Step::SetAside`], so `id` need not be stored.
     pub fn retired(id: MemberId, old_data: OldData) -> Self {
         Self { old_data: Some(old_data), ..Self::new(id) }
+    }
+
+    /// Records that no request was ever applied to the old data. It has no history, so it needs no timeline.
+    #[must_use]
+    pub fn with_blank_data(self) -> Self {
+        Self { is_blank: true, ..self }
     }
 
     /// Returns the response to a probe.
@@ -112,7 +120,7 @@ impl Newcomer {
         let Some(cluster) = seeds.cluster()? else { return self.found(settings, seeds) };
         self.voters = cluster.members.iter().filter(|member| !member.is_learner).count();
         if let Some(old_data) = self.old_data {
-            return set_aside(old_data, settings, seeds, cluster);
+            return set_aside(old_data, self.is_blank, settings, seeds, cluster);
         }
         // This id has never had a log, so it can start even if the list is old, or if the cluster needs it for a quorum.
         if cluster.members.iter().any(|member| member.id == self.id) {
@@ -152,12 +160,13 @@ fn start(cluster: &Running) -> Step {
 /// Gives up old data only if a working cluster has the same history, and has a place for this member.
 fn set_aside(
     old_data: OldData,
+    is_blank: bool,
     settings: &Settings,
     seeds: Seeds<'_>,
     cluster: &Running,
 ) -> Result<Step, Wait> {
     seeds.coordinator(cluster)?;
-    if old_data.timeline.is_none() || old_data.timeline != cluster.timeline {
+    if !old_data.timeline.map_or(is_blank, |ours| Some(ours) == cluster.timeline) {
         return Err(Wait::OtherTimeline);
     }
     if old_data.is_removed && cluster.members.len() >= settings.size.get() {

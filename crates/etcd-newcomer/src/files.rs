@@ -17,7 +17,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use etcd_autopilot::draw_id;
-use etcd_convert::Location;
+use etcd_convert::{Location, known_timeline};
 use etcd_files::{At as _, FileError, exists, remove_tree, sync_parent};
 use etcd_membership::{MemberId, TimelineId};
 use tracing::{info, warn};
@@ -62,7 +62,7 @@ impl Files {
             if !exists(&member)? {
                 continue;
             }
-            if read_timeline(&member.join("snap"))? != Some(timeline) {
+            if known_timeline(&member.join("snap"))?.id != Some(timeline) {
                 warn!(path = %member.display(), "autopilot keeps the files of a former member: they have another timeline");
                 continue;
             }
@@ -95,7 +95,7 @@ impl Files {
 
     /// Returns the timeline of the database.
     pub(crate) fn timeline(&self) -> Result<Option<TimelineId>, FileError> {
-        read_timeline(&self.0.snap)
+        Ok(known_timeline(&self.0.snap)?.id)
     }
 
     /// Renames the directories of the member, and returns the new path of the main one. It can be repeated after a crash.
@@ -124,12 +124,4 @@ impl Files {
 
 fn aside(directory: &Path, suffix: &str) -> PathBuf {
     directory.components().as_path().with_added_extension(suffix)
-}
-
-/// A damaged file counts as a missing one.
-fn read_timeline(snap: &Path) -> Result<Option<TimelineId>, FileError> {
-    match etcd_snapshot::read_timeline(snap) {
-        Err(error) if error.kind() == io::ErrorKind::InvalidData => Ok(None),
-        read => Ok(read?.id),
-    }
 }

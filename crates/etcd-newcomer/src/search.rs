@@ -59,7 +59,8 @@ impl Search {
             Some(id) => Newcomer::new(id),
             None if files.has_data()? => {
                 let old_data = OldData { timeline: files.timeline()?, is_removed: options.is_removed };
-                Newcomer::retired(draw_id(rand::random()), old_data)
+                let retired = Newcomer::retired(draw_id(rand::random()), old_data);
+                if etcd_convert::is_blank(&files.0) { retired.with_blank_data() } else { retired }
             }
             None => Newcomer::new(files.store_new_id()?),
         };

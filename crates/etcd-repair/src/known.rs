@@ -1,12 +1,11 @@
 //! Finds out what a damaged member still knows about its cluster. The database cannot be asked.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 
+use etcd_convert::{known_timeline, stored_floors};
 use etcd_membership::{Change, Member, MemberId, Timeline, UrlsMap};
 use etcd_proto::prost::Message as _;
 use etcd_proto::raftpb::ConfChange;
-use etcd_recovery::floors::Record;
 use etcd_wal::{FsDisk, Summary};
 
 use crate::Options;
@@ -33,13 +32,13 @@ impl Known {
     /// Returns the knowledge of a running member.
     pub(crate) fn of(options: &Options, id: MemberId, members: &[Member]) -> Self {
         let peers = members.iter().filter(|member| member.id != id).map(Peer::from).collect();
-        Self { id: Some(id), timeline: timeline(options, read_record(options).as_ref()), peers }
+        Self { id: Some(id), timeline: timeline(options), peers }
     }
 
     /// Reads the file of the floors. Without it, the log and then the flags name the peers.
     pub(crate) fn load(options: &Options) -> Self {
-        let record = read_record(options);
-        if let Some(record) = record.as_ref().filter(|record| !record.members.is_empty()) {
+        let record = stored_floors(&options.location.snap);
+        if let Some(record) = record.filter(|record| !record.members.is_empty()) {
             return Self::of(options, record.local, &record.members);
         }
         let summary = etcd_wal::inspect(&FsDisk, &options.location.wal).ok();
@@ -51,7 +50,7 @@ impl Known {
             let new: Vec<Peer> = flagged.into_iter().filter(is_new).collect();
             peers.extend(new);
         }
-        Self { id, timeline: timeline(options, record.as_ref()), peers }
+        Self { id, timeline: timeline(options), peers }
     }
 }
 
@@ -68,14 +67,8 @@ impl From<&Member> for Peer {
     }
 }
 
-fn read_record(options: &Options) -> Option<Record> {
-    Record::decode(&fs::read(options.location.snap.join(Record::FILE)).ok()?)
-}
-
-fn timeline(options: &Options, record: Option<&Record>) -> Timeline {
-    let stored = etcd_snapshot::read_timeline(&options.location.snap).ok();
-    let stored = stored.filter(|timeline| *timeline != Timeline::default());
-    stored.or_else(|| record.map(|record| record.timeline)).unwrap_or_default()
+fn timeline(options: &Options) -> Timeline {
+    known_timeline(&options.location.snap).unwrap_or_default()
 }
 
 /// Returns the peers whose URLs are still in the log, and whether those are all.

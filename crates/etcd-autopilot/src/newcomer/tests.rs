@@ -156,6 +156,14 @@ fn old_data_is_only_set_aside_for_a_place_in_the_same_history() {
     }
 }
 
+#[test]
+fn blank_data_needs_no_timeline() {
+    let seeds = [running_seed(1, running(&cluster(3)))];
+    let mut retired = Newcomer::retired(id(4), OldData { timeline: None, is_removed: false });
+    assert_eq!(retired.step(&settings(4, 3), None, Ok(&seeds)), Step::Wait(Wait::OtherTimeline));
+    assert_eq!(retired.with_blank_data().step(&settings(4, 3), None, Ok(&seeds)), Step::SetAside);
+}
+
 /// Members of different versions exchange these texts.
 #[test]
 fn the_json_of_a_profile_is_stable() {
