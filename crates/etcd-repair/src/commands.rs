@@ -4,20 +4,47 @@ use std::path::Path;
 
 use crate::known::Known;
 use crate::marker::{Finding, Marker};
-use crate::{Options, RepairError, history};
+use crate::{Options, RepairError, history, kept};
 
 /// The member is the only one, or is about to become that.
 pub(crate) fn without_copy(options: &Options, finding: &Finding) -> RepairError {
     let location = &options.location;
     let wal_dir =
         if location.has_wal_dir() { format!(" --wal-dir={}", path(&location.wal)) } else { String::new() };
-    let hint = vec![
+    let mut hint = vec![
         "no data was changed; restore a backup into a new data directory:".to_owned(),
         "  etcdutl snapshot restore BACKUP --data-dir=NEW".to_owned(),
         "or save what is still readable as a backup, and list what is lost:".to_owned(),
         format!("  etcdutl salvage {}{wal_dir} --output=BACKUP", path(&location.root)),
     ];
+    let kept = kept::directory(location);
+    if !location.database.exists() && kept.join("db").exists() {
+        hint.push(format!(
+            "a repair has moved a database and its values to {}; before a salvage, move them back to {}",
+            path(&kept),
+            path(&location.snap)
+        ));
+    }
     RepairError::NeedsOperator { reason: format!("{}; no other member has a copy", finding.reason), hint }
+}
+
+/// A new cluster is forced on a database that was found corrupt. If its peers have outvoted it, no checksum shows that.
+pub(crate) fn forced_with(marker: &Path) -> RepairError {
+    let hint = vec![
+        "no data was changed; force the new cluster on another member, or restore a backup".to_owned(),
+        "to go on with data that may be wrong, read the marker, and delete it:".to_owned(),
+        format!("  rm {}", path(marker)),
+    ];
+    let reason = "--force-new-cluster: the database of this member was found corrupt".to_owned();
+    RepairError::NeedsOperator { reason, hint }
+}
+
+/// Both places for corrupt databases have one that must not be deleted automatically.
+pub(crate) fn without_room(first: &Path, second: &Path) -> RepairError {
+    let reason =
+        "the database is corrupt, and two earlier ones of an unknown or other timeline are still kept";
+    let hint = format!("move or delete {} and {}, and start the member again", path(first), path(second));
+    RepairError::NeedsOperator { reason: reason.to_owned(), hint: vec![hint] }
 }
 
 /// The member could fetch a database, but must not.

@@ -70,7 +70,7 @@ impl Fetch {
     /// directory of the database must exist. Requires a Tokio runtime.
     ///
     /// # Errors
-    /// If the data directory is locked, or the log cannot be read.
+    /// If the data directory is locked, the log cannot be read, or the corrupt database could not be kept.
     pub fn begin(
         repair: &Repair,
         options: FetchOptions,
@@ -81,6 +81,7 @@ impl Fetch {
         let found = etcd_wal::read_only(&FsDisk, &location.wal, u64::MAX)?;
         let (member_id, cluster_id) =
             (MemberId::new(found.metadata.node_id), ClusterId::new(found.metadata.cluster_id));
+        kept::make_room(location, known.timeline)?;
         let log = whole_log(&found);
         let receiver = Arc::new(Receiver {
             request: Request {

@@ -12,13 +12,30 @@ use etcd_snapshot::{read_timeline, write_timeline};
 use etcd_storage::{SEGMENT_SUFFIX, values_directory};
 use tracing::warn;
 
+use crate::{RepairError, commands};
+
 /// Returns the files with the large values of all databases of the member.
 pub(crate) fn segments(location: &Location) -> Result<Vec<PathBuf>, FileError> {
     etcd_files::list(&values_directory(&location.database), &[SEGMENT_SUFFIX])
 }
 
+/// Moves a kept database out of the way of the current one, unless it is known to have its `timeline`. It may be the only
+/// copy of another history. There is one place for it; if that is taken, the operator must decide.
+pub(crate) fn make_room(location: &Location, timeline: Timeline) -> Result<(), RepairError> {
+    let (kept, earlier) = (directory(location), location.snap.join("corrupt-earlier"));
+    if !exists(&location.database)? || !exists(&kept.join("db"))? || has_timeline(&kept, timeline) {
+        return Ok(());
+    }
+    if exists(&earlier)? {
+        return Err(commands::without_room(&earlier, &kept));
+    }
+    fs::rename(&kept, &earlier).at("move aside", &kept)?;
+    Ok(sync_directory(&location.snap)?)
+}
+
 /// Moves the database and these segments aside. It can be repeated after a crash.
-pub(crate) fn keep(location: &Location, segments: &[PathBuf], timeline: Timeline) -> Result<(), FileError> {
+pub(crate) fn keep(location: &Location, segments: &[PathBuf], timeline: Timeline) -> Result<(), RepairError> {
+    make_room(location, timeline)?;
     let (kept, has_database) = (directory(location), exists(&location.database)?);
     if has_database {
         remove_tree(&kept)?;
@@ -27,19 +44,21 @@ pub(crate) fn keep(location: &Location, segments: &[PathBuf], timeline: Timeline
     }
     let values = values_directory(&kept.join("db"));
     DirBuilder::new().recursive(true).mode(0o700).create(&values).at("create", &values)?;
-    write_timeline(&kept, timeline)?;
+    // A database that is there already may be from an earlier repair, with another timeline.
+    if !exists(&kept.join("db"))? {
+        write_timeline(&kept, timeline)?;
+    }
     if has_database {
         move_into(&location.database, &kept)?;
     }
     segments.iter().try_for_each(|segment| move_into(segment, &values))?;
-    [&values, &kept, &location.snap].into_iter().try_for_each(|directory| sync_directory(directory))
+    Ok([&values, &kept, &location.snap].into_iter().try_for_each(|directory| sync_directory(directory))?)
 }
 
 /// Deletes the kept database, if it is known to have the timeline of the current one.
 pub(crate) fn delete(location: &Location) -> Result<(), FileError> {
     let kept = directory(location);
-    let timeline = |directory: &Path| read_timeline(directory).ok().and_then(|timeline| timeline.id);
-    if timeline(&kept).is_some_and(|id| Some(id) == timeline(&location.snap)) {
+    if read_timeline(&location.snap).is_ok_and(|timeline| has_timeline(&kept, timeline)) {
         return remove_tree(&kept);
     }
     if exists(&kept)? {
@@ -48,8 +67,13 @@ pub(crate) fn delete(location: &Location) -> Result<(), FileError> {
     Ok(())
 }
 
-fn directory(location: &Location) -> PathBuf {
+/// Returns the directory of the kept database.
+pub(crate) fn directory(location: &Location) -> PathBuf {
     location.snap.join("corrupt")
+}
+
+fn has_timeline(kept: &Path, timeline: Timeline) -> bool {
+    timeline.id.is_some() && read_timeline(kept).is_ok_and(|stored| stored.id == timeline.id)
 }
 
 /// The directory of the segments may be on another file system.

@@ -18,6 +18,7 @@
 //! member/retired         the id must never speak again
 //! member/copied          the same, but the id belongs to another process
 //! member/snap/corrupt/   the former database, until the repair is complete
+//! member/snap/corrupt-earlier/   one of an unknown or other timeline from an earlier repair; never deleted
 //! ```
 //!
 //! # Invariants

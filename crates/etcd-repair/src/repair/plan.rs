@@ -15,7 +15,7 @@ use crate::{RepairError, commands};
 pub enum Intent {
     /// The member continues with its files, or starts for the first time.
     Resume,
-    /// The operator makes it the only member of a new cluster. So markers do not count, and there is no peer to help.
+    /// The operator makes it the only member of a new cluster. So a retired id does not count, and no peer can help.
     Force,
     /// The cluster has removed it, and its autopilot joins with a new id. So its files do not matter any more.
     Rejoin,
@@ -46,6 +46,11 @@ impl Repair {
         if intent == Intent::Rejoin {
             self.monitor.set(State::CatchingUp, None, None);
             return Ok(Plan::Start);
+        }
+        let location = &self.options.location;
+        let corrupt = Marker::Corrupt.path(location);
+        if intent == Intent::Force && exists(&corrupt)? && exists(&location.database)? {
+            return Err(commands::forced_with(&corrupt));
         }
         let Some(finding) = self.finding(intent)? else { return Ok(Plan::Start) };
         let (plan, state) = match self.remedy(&finding, intent) {

@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{CLUSTER, Stopped, TIMELINE, member, row, wal_options, write_database};
 use crate::receiver::{Receiver, Transfer};
-use crate::{Fetch, FetchOptions, Fetched, Intent, Plan, Repair, kept};
+use crate::{Fetch, FetchOptions, Fetched, Intent, Plan, Repair, RepairError, kept};
 
 /// The member 2, which sends its database to the member 1.
 struct Donor {
@@ -177,4 +177,30 @@ fn a_database_of_an_unknown_timeline_is_kept_also_after_a_crash() {
     kept::keep(location, &segments, Timeline::default()).unwrap();
     kept::delete(location).unwrap();
     assert!(has_row(&location.snap.join("corrupt/db"), "old"));
+}
+
+#[test]
+fn a_later_repair_only_deletes_a_kept_database_of_the_same_timeline() {
+    let stopped = Stopped::new(&["http://a:2380"]);
+    let location = stopped.location();
+    let keep =
+        |timeline: &str| kept::keep(location, &kept::segments(location).unwrap(), timeline.parse().unwrap());
+    let are_kept = |earlier, last| {
+        has_row(&location.snap.join("corrupt-earlier/db"), earlier)
+            && has_row(&location.snap.join("corrupt/db"), last)
+    };
+    keep("/").unwrap();
+    // The next database is lost, and only its values are left.
+    write_database(&location.snap, 2, "lost");
+    std::fs::remove_file(&location.database).unwrap();
+    keep(TIMELINE).unwrap();
+    kept::delete(location).unwrap();
+    for text in ["second", "third"] {
+        write_database(&location.snap, 2, text);
+        keep(TIMELINE).unwrap();
+        assert!(are_kept("old", text));
+    }
+    write_database(&location.snap, 2, "fourth");
+    assert!(matches!(keep("0/b"), Err(RepairError::NeedsOperator { .. })));
+    assert!(are_kept("old", "third") && has_row(&location.database, "fourth"));
 }

@@ -1,10 +1,10 @@
 use std::fs;
 
-use etcd_membership::MemberId;
+use etcd_membership::{MemberId, Timeline};
 use etcd_recovery::{Damage, Fault, Part, State};
 
 use super::{Stopped, member};
-use crate::{HISTORY_FILE, Intent, Plan, Repair, RepairError, history};
+use crate::{HISTORY_FILE, Intent, Plan, Repair, RepairError, history, kept};
 
 const URLS: [&str; 3] = ["http://a:2380", "http://b:2380", "http://c:2380"];
 
@@ -63,6 +63,27 @@ fn a_retired_id_stays_retired_until_a_new_cluster_is_forced() {
     assert_eq!(repair.plan(Intent::Force).unwrap(), Plan::Start);
     repair.opened(Plan::Start, Intent::Force).unwrap();
     assert_eq!(stopped.start().plan(Intent::Resume).unwrap(), Plan::Start);
+}
+
+#[test]
+fn no_cluster_is_forced_on_a_corrupt_database_until_its_marker_is_deleted() {
+    let stopped = Stopped::new(&URLS);
+    stopped.start().record(&Damage::database("outvoted").into(), MemberId::new(1), &[member(2, URLS[1])]);
+    let (marker, before) = (stopped.location().member.join("corrupt"), stopped.files());
+    assert_eq!(refusal(&stopped.start(), Intent::Force).1, [format!("rm {}", marker.display())]);
+    assert!(stopped.files() == before);
+    fs::remove_file(marker).unwrap();
+    assert_eq!(stopped.start().plan(Intent::Force).unwrap(), Plan::Start);
+}
+
+#[test]
+fn the_hint_names_the_database_of_an_interrupted_repair() {
+    let stopped = Stopped::new(&URLS);
+    kept::keep(stopped.location(), &[], Timeline::default()).unwrap();
+    let Err(RepairError::NeedsOperator { hint, .. }) = stopped.start().plan(Intent::Force) else {
+        panic!("no refusal")
+    };
+    assert!(hint.iter().any(|line| line.contains("member/snap/corrupt;")), "{hint:?}");
 }
 
 #[test]
