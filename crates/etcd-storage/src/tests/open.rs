@@ -19,6 +19,19 @@ fn a_second_handle_is_refused_until_the_first_is_closed() {
     drop(open_manual(&path));
 }
 
+/// A member starts again in the same process, and a backup may not have ended yet.
+#[test]
+fn a_snapshot_does_not_keep_the_lock_of_a_closed_database() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("db");
+    let first = open_manual(&path);
+    let snapshot = first.snapshot().unwrap();
+    first.close().unwrap();
+    let _second = open_manual(&path);
+    drop(snapshot);
+    assert!(matches!(Storage::open(manual(&path)).err(), Some(OpenError::Locked { .. })));
+}
+
 #[test]
 fn the_file_is_private() {
     let dir = tempfile::tempdir().unwrap();
