@@ -9,9 +9,16 @@ use tokio::runtime::Runtime;
 
 use crate::{DEADLINE, assert_no_panic, server};
 
-/// A [`Cluster`] of the server to test. Dropping it fails if the log of a member contains a panic.
+/// A [`Cluster`] of the server to test. Dropping it fails if the log of a member contains a panic, or a corruption that the
+/// test does not [expect](Self::expect_corruption). So all tests look for false alarms.
 #[derive(Debug)]
-pub struct TestCluster(Cluster);
+pub struct TestCluster {
+    cluster: Cluster,
+    expects_corruption: bool,
+}
+
+/// The log line of a member that has found damage in its files.
+pub const FOUND_CORRUPTION: &str = "\"found corruption\"";
 
 /// The flag for members with peers, in milliseconds. The default is a second, but on a busy machine a member may wait longer than that for the
 /// processor or the disk. A test must not lose its leader because of that.
@@ -31,7 +38,8 @@ pub fn cluster(members: usize) -> ClusterBuilder {
 /// If it has no leader before the deadline.
 #[must_use]
 pub fn start(builder: ClusterBuilder) -> TestCluster {
-    TestCluster(builder.start().unwrap_or_else(|error| panic!("{error}")))
+    let cluster = builder.start().unwrap_or_else(|error| panic!("{error}"));
+    TestCluster { cluster, expects_corruption: false }
 }
 
 /// Prepares a cluster without starting its members.
@@ -40,7 +48,8 @@ pub fn start(builder: ClusterBuilder) -> TestCluster {
 /// If there are not enough ports, or the directory cannot be created.
 #[must_use]
 pub fn prepare(builder: ClusterBuilder) -> TestCluster {
-    TestCluster(builder.prepare().unwrap_or_else(|error| panic!("{error}")))
+    let cluster = builder.prepare().unwrap_or_else(|error| panic!("{error}"));
+    TestCluster { cluster, expects_corruption: false }
 }
 
 /// Returns a Tokio runtime for the clients of one test.
@@ -54,13 +63,18 @@ pub fn runtime() -> Runtime {
 }
 
 impl TestCluster {
+    /// Allows members to find corruption, because the test damages their files.
+    pub const fn expect_corruption(&mut self) {
+        self.expects_corruption = true;
+    }
+
     /// Waits until every member has applied the same entries. Returns the revision and the hash that all of
     /// them have.
     ///
     /// # Panics
     /// If hashes differ at the same revision, or the revisions are not equal before the deadline.
     pub fn equal_hashes(&mut self, runtime: &Runtime) -> (i64, u32) {
-        let all: Vec<_> = (0..self.0.members().len()).collect();
+        let all: Vec<_> = (0..self.cluster.members().len()).collect();
         self.equal_hashes_of(runtime, &all)
     }
 
@@ -69,7 +83,7 @@ impl TestCluster {
     /// # Panics
     /// As [`equal_hashes`](Self::equal_hashes).
     pub fn equal_hashes_of(&mut self, runtime: &Runtime, indexes: &[usize]) -> (i64, u32) {
-        let seen = self.0.wait("every member to have the same revision", |members| {
+        let seen = self.cluster.wait("every member to have the same revision", |members| {
             let mut seen = Vec::new();
             for member in indexes.iter().map(|index| &members[*index]) {
                 let response = runtime.block_on(hash_kv(member.spec().client_url(), 0))?;
@@ -89,7 +103,7 @@ impl TestCluster {
     /// # Panics
     /// If this does not happen before the deadline.
     pub fn wait_for_names(&mut self) {
-        let named = self.0.wait("every member to know all names", |members| {
+        let named = self.cluster.wait("every member to know all names", |members| {
             for member in members {
                 let known = member.probe().members().map_err(|error| error.to_string())?;
                 let named = known.iter().filter(|other| !other.client_urls.is_empty()).count();
@@ -109,7 +123,7 @@ impl TestCluster {
     /// If the member does not respond before the deadline.
     #[must_use]
     pub fn metric(&self, index: usize, name: &str) -> f64 {
-        let probe = self.0.member(index).probe();
+        let probe = self.cluster.member(index).probe();
         let page =
             wait_until("a member's metrics", DEADLINE, || probe.metrics().map_err(|error| error.to_string()));
         page.unwrap_or_else(|error| panic!("{error}")).sum(name)
@@ -132,13 +146,13 @@ impl Deref for TestCluster {
     type Target = Cluster;
 
     fn deref(&self) -> &Cluster {
-        &self.0
+        &self.cluster
     }
 }
 
 impl DerefMut for TestCluster {
     fn deref_mut(&mut self) -> &mut Cluster {
-        &mut self.0
+        &mut self.cluster
     }
 }
 
@@ -147,9 +161,11 @@ impl Drop for TestCluster {
         if std::thread::panicking() {
             return;
         }
-        for member in self.0.members() {
+        for member in self.cluster.members() {
             let log = std::fs::read(member.log()).unwrap_or_default();
-            assert_no_panic(&String::from_utf8_lossy(&log));
+            let log = String::from_utf8_lossy(&log);
+            assert_no_panic(&log);
+            assert!(self.expects_corruption || !log.contains(FOUND_CORRUPTION), "a false alarm:\n{log}");
         }
     }
 }

@@ -32,7 +32,9 @@ mod server;
 
 pub use binary::{discovery_service, etcdctl, etcdutl, has_failpoints, is_go_3_4, peer_etcd, server};
 pub use browser::Browser;
-pub use cluster::{ELECTION_TIMEOUT, KeyHash, TestCluster, cluster, hash_kv, prepare, runtime, start};
+pub use cluster::{
+    ELECTION_TIMEOUT, FOUND_CORRUPTION, KeyHash, TestCluster, cluster, hash_kv, prepare, runtime, start,
+};
 pub use ctl::{Ctl, Reply};
 pub use discovered::{DiscoveredMembers, debian_etcd};
 pub use etcd_testkit::{foreign, skip};

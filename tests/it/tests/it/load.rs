@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use etcd_client::{Client, ConnectOptions, Error};
-use etcd_it::{DEADLINE, TestCluster, is_go_3_4, runtime};
+use etcd_it::{Ctl, DEADLINE, TestCluster, is_go_3_4, runtime};
 use etcd_testkit::wait_until;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
@@ -148,4 +148,15 @@ pub(crate) fn wait_for_more(what: &str, more: usize, count: impl Fn() -> usize) 
         })
         .unwrap();
     }
+}
+
+/// Transfers the leadership to the member with this index and id.
+pub(crate) fn make_leader(cluster: &mut TestCluster, index: usize, id: u64) {
+    let running = cluster.members().iter().filter(|member| member.pid().is_some());
+    let ctl = Ctl::ours(&running.map(|member| member.spec().client_url()).collect::<Vec<_>>());
+    let moved = wait_until("the member to lead", DEADLINE, || {
+        let reply = ctl.run(&["move-leader", &format!("{id:x}")]);
+        if cluster.wait_for_leader().unwrap() == index { Ok(()) } else { Err(reply.stderr) }
+    });
+    moved.unwrap();
 }

@@ -17,6 +17,8 @@ mod clientv3;
 #[cfg(test)]
 mod console;
 #[cfg(test)]
+mod corruption;
+#[cfg(test)]
 mod deploy;
 #[cfg(test)]
 mod differential;

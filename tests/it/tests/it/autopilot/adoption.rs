@@ -6,6 +6,7 @@ use etcd_testkit::wait_until;
 use super::setup::{Seeds, Setup, SizeIn};
 use super::{RESPONSES, THREE, assert_members, destroy, has_log, hosts, voters, wait_for_reason};
 use crate::linearizable::Load;
+use crate::load::make_leader;
 
 const REMOVE_DEAD: &str = "--remove-dead-after=2s";
 
@@ -116,13 +117,4 @@ fn remove(cluster: &TestCluster, at: usize, id: u64) {
         }
     });
     removed.unwrap();
-}
-
-fn make_leader(cluster: &mut TestCluster, index: usize, id: u64) {
-    let ctl = Ctl::ours(&cluster.client_urls());
-    let moved = wait_until("the member to lead", DEADLINE, || {
-        let reply = ctl.run(&["move-leader", &format!("{id:x}")]);
-        if cluster.wait_for_leader().unwrap() == index { Ok(()) } else { Err(reply.stderr) }
-    });
-    moved.unwrap();
 }

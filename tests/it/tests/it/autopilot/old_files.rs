@@ -28,6 +28,7 @@ fn a_removed_member_and_one_without_its_log_return_with_new_ids() {
     removal.unwrap_or_else(|error| panic!("{error}"));
     wait_for_return(&mut cluster, 1);
 
+    cluster.expect_corruption();
     cluster.kill(2).unwrap();
     std::fs::remove_dir_all(cluster.member(2).spec().data_dir.join("member/wal")).unwrap();
     setup.start(&mut cluster, 2);

@@ -31,8 +31,6 @@ use crate::load::wait_for_more;
 const CLIENTS: usize = 6;
 /// Timeout of a request. After it, the result is unknown.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(4);
-/// The pause of a gentle client after each response.
-const GENTLE_PAUSE: Duration = Duration::from_millis(40);
 
 /// The behaviour of the clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +40,19 @@ pub(super) enum Pace {
     /// They pause, and after an error they only read from that member until it responds. The cost of the search grows
     /// with the operations times the writes with an unknown result, so long tests need this.
     Gentle,
+    /// Like `Gentle`, with longer pauses. They leave the processor to threads with a low priority.
+    Slow,
+}
+
+impl Pace {
+    /// Returns the pause after a response, and the one after an error.
+    const fn pauses(self) -> (Duration, Duration) {
+        match self {
+            Self::Full => (Duration::ZERO, Duration::from_millis(5)),
+            Self::Gentle => (Duration::from_millis(40), Duration::from_millis(5)),
+            Self::Slow => (Duration::from_millis(250), Duration::from_millis(50)),
+        }
+    }
 }
 
 /// The running clients.
@@ -132,10 +143,11 @@ async fn work(mut members: Vec<KvClient<Channel>>, pace: Pace, mut random: StdRn
     // For each key, the revision of its last change that this client has read.
     let mut seen = [0; KEYS];
     let mut has_failed = vec![false; members.len()];
+    let (after_response, after_error) = pace.pauses();
     while !shared.over.load(Ordering::Relaxed) {
         let mut op = choose(&mut random, &shared, &seen);
         let member = random.random_range(0..members.len());
-        if pace == Pace::Gentle && has_failed[member] {
+        if pace != Pace::Full && has_failed[member] {
             op = Op::Get(op.keys()[0]);
         }
         let id = shared.history.lock().unwrap().call(op);
@@ -149,8 +161,8 @@ async fn work(mut members: Vec<KvClient<Channel>>, pace: Pace, mut random: StdRn
                 }
                 shared.history.lock().unwrap().complete(id, output);
                 shared.responses.fetch_add(1, Ordering::Relaxed);
-                if pace == Pace::Gentle {
-                    tokio::time::sleep(GENTLE_PAUSE).await; // between two looks
+                if !after_response.is_zero() {
+                    tokio::time::sleep(after_response).await; // between two looks
                 }
             }
             Err(status) => {
@@ -158,7 +170,7 @@ async fn work(mut members: Vec<KvClient<Channel>>, pace: Pace, mut random: StdRn
                     shared.history.lock().unwrap().discard(id);
                 }
                 // The member is down. The client continues with another one after a short pause.
-                tokio::time::sleep(Duration::from_millis(5)).await; // between two looks
+                tokio::time::sleep(after_error).await; // between two looks
             }
         }
     }

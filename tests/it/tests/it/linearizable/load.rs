@@ -49,11 +49,16 @@ impl Load {
         Self::start_clients(cluster, runtime(), running, Pace::Gentle)
     }
 
+    /// Like [`start_gently`](Self::start_gently), with fewer requests.
+    pub(crate) fn start_slowly(cluster: TestCluster, running: &[usize]) -> Self {
+        Self::start_clients(cluster, runtime(), running, Pace::Slow)
+    }
+
     fn start_clients(mut cluster: TestCluster, runtime: Runtime, running: &[usize], pace: Pace) -> Self {
         let mut random = seeded();
         let (first, _) = cluster.equal_hashes_of(&runtime, running);
         let clients = Clients::start(&runtime, &cluster.client_urls(), pace, &mut random);
-        let watchers = Watchers::start(&runtime, &cluster.client_urls(), first, &mut random);
+        let watchers = Watchers::start(&runtime, &cluster.client_urls(), first, pace, &mut random);
         Self { cluster, runtime, clients, watchers, random, first, log: Log::new() }
     }
 
@@ -64,7 +69,7 @@ impl Load {
 
     /// Replaces the clients that watch by clients of these endpoints.
     pub(super) fn watch_through(&mut self, urls: &[String]) {
-        self.watchers = Watchers::start(&self.runtime, urls, self.first, &mut self.random);
+        self.watchers = Watchers::start(&self.runtime, urls, self.first, Pace::Full, &mut self.random);
     }
 
     /// Reads the writes up to `revision` from a member. Must be called before they are compacted.

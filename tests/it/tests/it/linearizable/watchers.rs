@@ -22,7 +22,7 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint};
 
-use super::clients::{change, name};
+use super::clients::{Pace, change, name};
 use super::model::{Change, KEYS, Key, Log};
 use crate::load::wait_for_more;
 
@@ -80,7 +80,13 @@ struct Client {
 
 impl Watchers {
     /// Starts the clients of a store that was at revision `first` before its first write.
-    pub(super) fn start(runtime: &Runtime, urls: &[String], first: i64, random: &mut StdRng) -> Self {
+    pub(super) fn start(
+        runtime: &Runtime,
+        urls: &[String],
+        first: i64,
+        pace: Pace,
+        random: &mut StdRng,
+    ) -> Self {
         let wants_progress = !is_go_3_4();
         let shared = Arc::new(Shared { first, wants_progress, newest: first.into(), ..Shared::default() });
         let connect = |url: &String| {
@@ -93,7 +99,8 @@ impl Watchers {
                 (urls.iter().map(connect).collect(), StdRng::seed_from_u64(random.random()));
             Client { members, random, shared: Arc::clone(&shared), open: Vec::new(), ended: Vec::new() }.run()
         };
-        let tasks = (0..CLIENTS).map(client).collect();
+        let count = if pace == Pace::Slow { 1 } else { CLIENTS };
+        let tasks = (0..count).map(client).collect();
         Self { shared, tasks }
     }
 

@@ -1,17 +1,21 @@
-//! A member with different data, because its disk has damaged it.
+//! A member with different data, although all its checksums are right.
 
 use std::ops::{Bound, ControlFlow};
 use std::path::Path;
 
 use etcd_client::{AlarmAction, AlarmType, Error};
-use etcd_it::{Ctl, DEADLINE, Scratch, Server, TestCluster, cluster, is_go_3_4, runtime, start};
+use etcd_it::{
+    Ctl, DEADLINE, FOUND_CORRUPTION, Scratch, Server, TestCluster, cluster, is_go_3_4, runtime, start,
+};
 use etcd_storage::{Batch, Bucket, Options, Storage};
 use etcd_testkit::{MemberSpec, wait_until};
 use tonic::Code;
 
-use crate::load::connect;
+use crate::corruption::REPAIRED;
+use crate::load::{connect, despite_elections, make_leader};
 
 const CORRUPT: &str = "etcdserver: corrupt cluster";
+const NO_REPAIR: &str = "--auto-repair=false";
 
 /// Changes one byte of a value in the database of a stopped member.
 fn damage(data_dir: &Path, value: &[u8]) {
@@ -59,7 +63,8 @@ fn a_member_with_different_data_does_not_start() {
         eprintln!("NOT TESTED: the test damages the database format of this server");
         return;
     }
-    let mut cluster = start(cluster(3).argument("--experimental-initial-corrupt-check=true"));
+    let mut cluster =
+        start(cluster(3).argument("--experimental-initial-corrupt-check=true").argument(NO_REPAIR));
     let damaged = with_a_damaged_follower(&mut cluster);
     cluster.start(damaged).unwrap();
     let log = cluster.member(damaged).log().to_owned();
@@ -96,7 +101,7 @@ fn the_leader_finds_different_data_and_stops_all_writes() {
         eprintln!("NOT TESTED: the test damages the database format of this server");
         return;
     }
-    let mut cluster = start(cluster(3).argument("--experimental-corrupt-check-time=1s"));
+    let mut cluster = start(cluster(3).argument("--experimental-corrupt-check-time=1s").argument(NO_REPAIR));
     let damaged = with_a_damaged_follower(&mut cluster);
     cluster.start(damaged).unwrap();
     // It may be healthy only for a short time, so wait only for a response.
@@ -142,6 +147,51 @@ fn the_leader_finds_different_data_and_stops_all_writes() {
     let explained = Ctl::ours(&urls).run(&["explain"]);
     assert_eq!(explained.code, Some(2), "{explained:?}");
     assert!(explained.stdout.contains("have different data at the same revision"), "{explained:?}");
+}
+
+/// One against one proves nothing, whichever of them is the leader.
+#[test]
+fn different_data_is_only_repaired_against_a_quorum() {
+    if is_go_3_4() {
+        eprintln!("NOT TESTED: the test damages the database format of this server");
+        return;
+    }
+    let mut cluster = start(cluster(3).argument("--experimental-corrupt-check-time=500ms"));
+    cluster.expect_corruption();
+    let ids = cluster.wait_for_voters(&[0, 1, 2]).unwrap();
+    let damaged = with_a_damaged_follower(&mut cluster);
+    let (right, third) = ((damaged + 1) % 3, (damaged + 2) % 3);
+    cluster.kill(third).unwrap();
+    cluster.start(damaged).unwrap();
+    let output = |cluster: &TestCluster, index| std::fs::read_to_string(cluster.member(index).log()).unwrap();
+    let wait_for = |cluster: &TestCluster, index, text: &str, count: usize| {
+        let seen = wait_until(text, DEADLINE, || {
+            let output = output(cluster, index);
+            if output.matches(text).count() >= count { Ok(()) } else { Err(output) }
+        });
+        seen.unwrap_or_else(|error| panic!("{error}"));
+    };
+    for leader in [right, damaged] {
+        make_leader(&mut cluster, leader, ids[leader]);
+        let before = output(&cluster, leader).matches("found hash mismatch").count();
+        wait_for(&cluster, leader, "found hash mismatch", before + 2);
+    }
+    assert!((0..3).all(|index| !output(&cluster, index).contains(FOUND_CORRUPTION)));
+
+    cluster.start(third).unwrap();
+    wait_for(&cluster, damaged, REPAIRED, 1);
+    assert_eq!(cluster.wait_for_voters(&[0, 1, 2]).unwrap(), ids);
+    assert!([right, third].iter().all(|index| !output(&cluster, *index).contains(FOUND_CORRUPTION)));
+    let runtime = runtime();
+    runtime.block_on(async {
+        let client = connect(&cluster.client_urls()[damaged]).await;
+        let found =
+            despite_elections(&client, |mut client| async move { client.get("k7", None).await }).await;
+        assert_eq!(found.kvs()[0].value(), b"value of 7");
+        despite_elections(&client, |mut client| async move { client.put("after", "the alarm", None).await })
+            .await;
+    });
+    cluster.equal_hashes(&runtime);
 }
 
 /// etcd 3.7.1 sends its cluster id with the request for the hash (`server/etcdserver/corrupt.go`, HashByRev).

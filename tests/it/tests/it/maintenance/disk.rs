@@ -12,7 +12,7 @@ use etcd_proto::etcdserverpb::{WatchCreateRequest, WatchRequest};
 use etcd_testkit::Signal;
 use tokio_stream::StreamExt as _;
 
-use crate::load::put_many;
+use crate::load::{connect, put_many};
 use crate::single_member::SingleMember;
 
 pub(super) const DISK_SIZE: &str = "etcd_mvcc_db_disk_size_in_bytes";
@@ -78,43 +78,44 @@ fn a_corrupt_value_is_neither_served_nor_saved() {
     let digits = bytes.windows(4).position(|part| part == b"3456").unwrap();
     bytes[digits] = b'x';
     fs::write(&segment, bytes).unwrap();
-    let _server = member.start();
-    let ctl = Ctl::ours(&[member.spec.client_url()]);
-    let want =
+    let (url, backup) = (member.spec.client_url(), member.scratch.join("backup"));
+    let ctl = Ctl::ours(&[&url]);
+    let place =
         format!("row 00000000000000025f0000000000000000 of bucket key is corrupt in {}", segment.display());
-    let error = ctl.error(&["get", "large"]);
-    assert!(error.contains(&want), "{error}");
-    assert_eq!(ctl.ok(&["get", "small"]), "small\n1\n");
-    assert_eq!(ctl.ok(&["del", "large"]), "1\n");
-    runtime().block_on(check_watchers(&member.spec.client_url(), &want));
-    let backup = member.scratch.join("backup");
-    let error = ctl.run(&["snapshot", "save", backup.to_str().unwrap()]).stderr;
-    assert!(error.contains(&want) && !backup.exists(), "{error}");
+    // The member has no peer with a copy, so it ends each time that it needs the value.
+    let check = |needs_value: &dyn Fn() -> String| {
+        let server = member.start();
+        assert_eq!(ctl.ok(&["get", "small"]), "small\n1\n");
+        let (error, ended) = (needs_value(), server.wait());
+        assert!(error.contains("etcdserver: the storage of this member has failed"), "{error}");
+        assert!(ended.code == Some(1) && ended.human_lines().concat().contains(&place), "{ended:?}");
+    };
+    check(&|| {
+        let read = runtime().block_on(async { connect(&url).await.get("large", None).await });
+        read.unwrap_err().to_string()
+    });
+    check(&|| ctl.run(&["snapshot", "save", backup.to_str().unwrap()]).stderr);
+    assert!(!backup.exists());
+    check(&|| runtime().block_on(watch_until_error(&url, 2, false)));
+    check(&|| {
+        assert_eq!(ctl.ok(&["del", "large"]), "1\n");
+        runtime().block_on(watch_until_error(&url, 4, true))
+    });
 }
 
-/// The value of `large` at revision 2 is corrupt, and the key was deleted at revision 4.
-async fn check_watchers(url: &str, error: &str) {
-    let from = |key: &'static str, start_revision, prev_kv| {
-        let create = WatchCreateRequest { key: key.into(), start_revision, prev_kv, ..Default::default() };
-        WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) }
-    };
-    let open = async |requests: Vec<WatchRequest>| {
-        let requests = tokio_stream::iter(requests).chain(tokio_stream::pending());
-        WatchClient::connect(url.to_owned()).await.unwrap().watch(requests).await.unwrap().into_inner()
-    };
-    let both = open(vec![from("large", 2, false), from("small", 2, false)]).await.map(Result::unwrap);
-    let mut both: Vec<_> = both.filter(|response| !response.created).take(2).collect().await;
-    both.sort_by_key(|response| response.watch_id);
-    assert!(both[0].canceled && both[0].cancel_reason.contains(error), "{both:?}");
-    assert_eq!(both[1].events.len(), 1, "other watchers continue");
-    let mut with_previous = open(vec![from("large", 4, true)]).await;
-    let status = loop {
-        match with_previous.next().await.unwrap() {
-            Ok(response) => assert!(response.events.is_empty(), "{response:?}"),
-            Err(status) => break status,
+/// Watches the key `large`, and returns the error that ends the stream. No event may come before it.
+async fn watch_until_error(url: &str, start_revision: i64, prev_kv: bool) -> String {
+    let create = WatchCreateRequest { key: "large".into(), start_revision, prev_kv, ..Default::default() };
+    let create = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
+    let requests = tokio_stream::once(create).chain(tokio_stream::pending());
+    let mut client = WatchClient::connect(url.to_owned()).await.unwrap();
+    let mut responses = client.watch(requests).await.unwrap().into_inner();
+    loop {
+        match responses.next().await.unwrap() {
+            Ok(response) => assert!(response.events.is_empty() && !response.canceled, "{response:?}"),
+            Err(status) => return status.message().to_owned(),
         }
-    };
-    assert!(status.message().contains(error), "{status:?}");
+    }
 }
 
 #[test]

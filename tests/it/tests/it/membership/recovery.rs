@@ -1,7 +1,7 @@
 //! Recovery after members have lost their data, as in `docs/recovery.md`.
 
 use etcd_client::Client;
-use etcd_it::{cluster, has_failpoints, start};
+use etcd_it::{TestCluster, cluster, has_failpoints, is_go_3_4, start};
 use etcd_testkit::MemberSpec;
 
 use super::{Cluster, join};
@@ -92,29 +92,46 @@ fn a_member_without_its_data_is_replaced() {
 }
 
 #[test]
-fn a_member_stops_if_its_disk_is_full_and_starts_again() {
+fn a_member_stops_if_its_disk_fails_and_only_waits_if_it_is_full() {
     if !has_failpoints() {
         return;
     }
     let mut members = start(cluster(1));
     let spec = members.member(0).spec().clone();
+    let log = |members: &TestCluster| std::fs::read_to_string(members.member(0).log()).unwrap();
     write(&spec, "before", "kept");
-    // This request may fail: an internal write can reach the failpoint before the member responds.
-    let set = members.member(0).failpoints().set("walBeforeSync", r#"return("no space left")"#);
-    let put = etcd_it::runtime()
-        .block_on(async { Client::connect([spec.client_url()], None).await?.put("k", "v", None).await });
-    assert!(put.is_err(), "a write that is not durable was acknowledged; failpoint: {set:?}");
-    assert_eq!(members.wait_for_end(0).unwrap().code(), Some(1));
-    let log = std::fs::read_to_string(members.member(0).log()).unwrap();
-    assert!(log.lines().any(|line| line.starts_with("etcd: ") && line.contains("no space left")), "{log}");
 
+    fail_a_write(&members, "input/output error");
+    assert_eq!(members.wait_for_end(0).unwrap().code(), Some(1));
+    let said = log(&members);
+    assert!(
+        said.lines().any(|line| line.starts_with("etcd: ") && line.contains("input/output error")),
+        "{said}"
+    );
     members.start(0).unwrap();
     members.wait_for_health(0).unwrap();
+
+    fail_a_write(&members, "no space left");
+    members.wait_for_metric(0, "etcd_recovery_disk_full_total", |count| count >= 1.0);
+    members.member(0).failpoints().clear("walBeforeSync").unwrap();
+    members.wait_for_health(0).unwrap();
+    assert!(log(&members).contains("the disk has room again"), "{}", log(&members));
     assert_eq!(read(&spec, "before"), "kept");
     write(&spec, "after", "too");
 }
 
-/// A member runs with the data of a stopped peer, and so with its id. Then both start with their own data.
+/// Lets all syncs of the only member fail with this error, and checks that it does not acknowledge a write.
+fn fail_a_write(members: &TestCluster, error: &str) {
+    let member = members.member(0);
+    // This request may fail: an internal write can reach the failpoint before the member responds.
+    let set = member.failpoints().set("walBeforeSync", &format!("return({error:?})"));
+    let put = etcd_it::runtime().block_on(async {
+        Client::connect([member.spec().client_url()], None).await?.put("k", "v", None).await
+    });
+    assert!(put.is_err(), "a write that is not durable was acknowledged; failpoint: {set:?}");
+}
+
+/// A member starts with the data of a stopped peer, and so with its id. Then both start with their own data.
 #[test]
 fn a_member_that_had_the_data_of_a_peer_starts_with_its_own() {
     let mut members = start(cluster(3));
@@ -128,7 +145,12 @@ fn a_member_that_had_the_data_of_a_peer_starts_with_its_own() {
     let scratch = etcd_it::Scratch::new();
     let wrong = MemberSpec { data_dir: specs[2].data_dir.clone(), ..specs[1].clone() };
     let mut server = etcd_it::Server::start(&scratch, wrong.arguments(&specs, "etcd-testkit"));
-    server.wait_for_output("ready to serve client requests");
+    // The directory may be the only copy of that member, so it is neither used nor replaced.
+    server.wait_for_output(if is_go_3_4() {
+        "ready to serve client requests"
+    } else {
+        "a data directory that is not its own"
+    });
     drop(server);
 
     for index in [1, 2] {

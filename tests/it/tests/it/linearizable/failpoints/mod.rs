@@ -102,6 +102,7 @@ fn every_failpoint_has_a_test() {
     let cluster = start(cluster(1));
     let listed = cluster.member(0).failpoints().list().unwrap().into_keys().collect::<BTreeSet<_>>();
     let tested = [LOG, DATABASE, HISTORY, REQUESTS].concat().into_iter().map(|case| case.place);
+    let tested = tested.chain(crate::corruption::repairs::PLACES);
     let tested = tested.chain([SLOW_READER, upgrade::UPGRADE]).map(str::to_owned).collect::<BTreeSet<_>>();
     assert_eq!(listed, tested);
 }

@@ -1,5 +1,7 @@
 //! A member ends while it converts a database of the first format.
 
+use std::path::Path;
+
 use etcd_it::{Server, is_go_3_4};
 
 use crate::old_data::{check, unpack, versions};
@@ -20,10 +22,13 @@ fn an_interrupted_upgrade_is_repeated_and_leaves_no_files() {
         assert_eq!(server.wait().code, Some(2));
     }
     check(&member, &version);
-    // The member writes its timeline at some moment after its start.
+    // The member writes its small files at some moment after its start.
+    let is_small = |path: &Path| {
+        ["timeline", "floors", "scrubbed"].iter().any(|name| path.file_stem().unwrap() == *name)
+    };
     let count = |directory| {
         let names = std::fs::read_dir(member.spec.data_dir.join(directory)).unwrap();
-        names.filter(|entry| entry.as_ref().unwrap().path().file_stem().unwrap() != "timeline").count()
+        names.filter(|entry| !is_small(&entry.as_ref().unwrap().path())).count()
     };
     assert_eq!((count("member/snap"), count("member/snap/values")), (2, 1));
 }
