@@ -47,6 +47,7 @@ fn main() -> ExitCode {
         Command::Autopilot(options) => autopilot::run(&options),
         Command::Memory(options) => memory::run(&options),
         Command::Storage(options) => storage::run(&options),
+        Command::Repair(options) => storage::repair::run(&options),
         Command::Suite(options) => suite::run(&options),
         Command::Put(options) => compare::run(&options.into_put()),
         Command::Range(options) => compare::run(&options.into_range()),

@@ -15,7 +15,7 @@ use crate::load::{Kind, Load};
 
 pub(crate) use self::cluster::{Autopilot, CatchUp, Event, Failover};
 pub(crate) use self::run::{Run, Spread};
-pub(crate) use self::storage::{Group, Storage};
+pub(crate) use self::storage::{Group, Repair, Servers, Storage};
 
 /// Measure the performance of an etcd cluster, or compare it with another etcd.
 ///
@@ -59,6 +59,8 @@ pub(crate) enum Command {
     Autopilot(Autopilot),
     /// Measure disk use, disk traffic, starts, compactions and new members with much data
     Storage(Storage),
+    /// Measure how fast a member repairs its corrupt database, and how a scrub affects writes
+    Repair(Repair),
     /// Run all loads of docs/benchmarks.md and print the tables as Markdown
     Suite(Suite),
 }

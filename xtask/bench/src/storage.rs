@@ -8,6 +8,7 @@ mod learner;
 mod members;
 mod objects;
 mod random;
+pub(crate) mod repair;
 mod scale;
 mod table;
 mod trace;

@@ -23,6 +23,20 @@ pub(crate) enum Group {
     Churn,
 }
 
+/// The options of members that get much data.
+#[derive(Debug, Args)]
+pub(crate) struct Servers {
+    /// Additional argument for every member; may be given more than once
+    #[arg(long, value_name = "ARGUMENT", allow_hyphen_values = true)]
+    pub(crate) server_argument: Vec<String>,
+    /// Directory for the data; it must be on a disk [default: the temporary directory]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) directory: Option<PathBuf>,
+    /// A member has finished its background work when it has written nothing for this many seconds
+    #[arg(long, default_value_t = 3, value_parser = value_parser!(u64).range(1..=60))]
+    pub(crate) quiet_seconds: u64,
+}
+
 /// Measures disk use, disk traffic, and the operations whose time grows with the data.
 #[derive(Debug, Args)]
 pub(crate) struct Storage {
@@ -38,18 +52,11 @@ pub(crate) struct Storage {
     /// Rounds for each server [default: 1, or 5 for a comparison]
     #[arg(long, value_parser = value_parser!(u64).range(1..=1000))]
     rounds: Option<u64>,
-    /// Additional argument for every member; may be given more than once
-    #[arg(long, value_name = "ARGUMENT", allow_hyphen_values = true)]
-    pub(crate) server_argument: Vec<String>,
-    /// Directory for the data; it must be on a disk [default: the temporary directory]
-    #[arg(long, value_name = "DIR")]
-    pub(crate) directory: Option<PathBuf>,
     /// Seconds of each measurement of small puts
     #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=3600))]
     pub(crate) seconds: u64,
-    /// A member has finished its background work when it has written nothing for this many seconds
-    #[arg(long, default_value_t = 3, value_parser = value_parser!(u64).range(1..=60))]
-    pub(crate) quiet_seconds: u64,
+    #[command(flatten)]
+    pub(crate) servers: Servers,
 
     /// The history to replay, plain or compressed with zstd [default: a generated one]
     #[arg(long, value_name = "FILE", help_heading = "history")]
@@ -98,4 +105,23 @@ impl Storage {
     pub(crate) fn rounds(&self) -> u64 {
         self.rounds.unwrap_or_else(|| if self.against.is_some() { 5 } else { 1 })
     }
+}
+
+/// Measures the repair of a corrupt database, and the cost of a scrub.
+#[derive(Debug, Args)]
+pub(crate) struct Repair {
+    /// Size of all values in MB; they do not compress
+    #[arg(long, default_value_t = 1000, value_parser = value_parser!(u64).range(1..=1_000_000))]
+    pub(crate) megabytes: u64,
+    /// The server to start [default: $ETCD_BIN]
+    #[arg(long, value_name = "PATH")]
+    pub(crate) binary: Option<PathBuf>,
+    /// Rounds; each has a new cluster
+    #[arg(long, default_value_t = 3, value_parser = value_parser!(u64).range(1..=1000))]
+    pub(crate) rounds: u64,
+    /// Seconds of each measurement of small puts
+    #[arg(long, default_value_t = 30, value_parser = value_parser!(u64).range(1..=3600))]
+    pub(crate) seconds: u64,
+    #[command(flatten)]
+    pub(crate) servers: Servers,
 }

@@ -1,7 +1,7 @@
 //! A new cluster of one server, and the operations that the loads measure.
 
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
@@ -11,7 +11,10 @@ use etcd_testkit::{Cluster, Member, MemberSpec, Usage};
 use super::{Bench, disk};
 use crate::connection::Client;
 use crate::measures::Measures;
+use crate::options::Servers;
 
+/// A quota that no load reaches.
+const QUOTA: &str = "--quota-backend-bytes=1099511627776";
 /// A slow start is a result, not an error.
 const DEADLINE: Duration = Duration::from_secs(3600);
 /// The time for which members may work in the background after a load.
@@ -22,20 +25,32 @@ const SERVE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Running members. Operations on a single member use the first one.
 pub(super) struct Members {
-    cluster: Cluster,
+    pub(super) cluster: Cluster,
     /// One connection to each member.
     pub(super) clients: Vec<Client>,
+    pub(super) binary: PathBuf,
+    /// The additional flags of every member.
+    pub(super) arguments: Vec<String>,
     quiet: Duration,
 }
 
 impl Bench<'_> {
     /// Starts `count` members of one server.
     pub(super) async fn start(&self, side: usize, count: usize) -> anyhow::Result<Members> {
-        let mut builder = Cluster::builder(&self.binaries[side]).members(count).deadline(DEADLINE);
-        for argument in self.arguments() {
+        Members::start(&self.binaries[side], count, &self.options.servers).await
+    }
+}
+
+impl Members {
+    /// Starts `count` members of `binary`, and waits until they are healthy.
+    pub(super) async fn start(binary: &Path, count: usize, options: &Servers) -> anyhow::Result<Self> {
+        let given = options.server_argument.iter().cloned();
+        let arguments: Vec<_> = std::iter::once(QUOTA.to_owned()).chain(given).collect();
+        let mut builder = Cluster::builder(binary).members(count).deadline(DEADLINE);
+        for argument in &arguments {
             builder = builder.argument(argument);
         }
-        if let Some(directory) = &self.options.directory {
+        if let Some(directory) = &options.directory {
             builder = builder.parent_directory(directory);
         }
         let mut cluster = builder.start()?;
@@ -44,17 +59,10 @@ impl Bench<'_> {
             cluster.wait_for_health(index)?;
             clients.push(connect(cluster.member(index).spec()).await?);
         }
-        Ok(Members { cluster, clients, quiet: Duration::from_secs(self.options.quiet_seconds) })
+        let quiet = Duration::from_secs(options.quiet_seconds);
+        Ok(Self { cluster, clients, binary: binary.to_owned(), arguments, quiet })
     }
 
-    /// Returns the additional flags of every member.
-    pub(super) fn arguments(&self) -> impl Iterator<Item = &str> {
-        let given = self.options.server_argument.iter().map(String::as_str);
-        std::iter::once("--quota-backend-bytes=1099511627776").chain(given)
-    }
-}
-
-impl Members {
     pub(super) fn client(&self) -> Client {
         self.clients[0].clone()
     }
@@ -101,6 +109,18 @@ impl Members {
             if now != last {
                 (changed, last) = (Instant::now(), now);
             }
+            tokio::time::sleep(SETTLE_INTERVAL).await; // between two looks
+        }
+        Ok(())
+    }
+
+    /// Waits until all acknowledged writes are in the files of a member.
+    pub(super) async fn wait_for_commit(member: &Member) -> anyhow::Result<()> {
+        revision(&mut connect(member.spec()).await?, false).await?;
+        let metric = |name| anyhow::Ok(member.probe().metrics()?.sum(name));
+        let (applied, begun) = (metric("etcd_server_proposals_applied_total")?, Instant::now());
+        while metric("etcd_disk_backend_durable_index")? < applied {
+            anyhow::ensure!(begun.elapsed() < DEADLINE, "{} does not commit", member.spec().name);
             tokio::time::sleep(SETTLE_INTERVAL).await; // between two looks
         }
         Ok(())
@@ -192,7 +212,7 @@ async fn revision(client: &mut Client, serializable: bool) -> anyhow::Result<i64
     Ok(response.header.context("the response has no header")?.revision)
 }
 
-fn pid(member: &Member) -> anyhow::Result<u32> {
+pub(super) fn pid(member: &Member) -> anyhow::Result<u32> {
     member.pid().context("the member is stopped")
 }
 
