@@ -37,8 +37,17 @@ fn a_database_only_goes_to_the_registered_url_of_a_member() {
         assert_eq!(ask(&request), (409, format!("\"{refusal}\"")));
     }
 
-    // The transfer fails, because a healthy member does not take a database that somebody else has asked for.
-    assert_eq!(ask(&request), (202, String::new()));
+    // A member that is connected needs no database. For a stopped one, the transfer fails, and the log has its URL.
+    let wait_for = |trial: &Trial, wanted: (u16, &str)| {
+        trial.wait(&format!("the response {wanted:?}"), |_| {
+            let (status, body) = ask(&request);
+            assert!(body.len() < 100, "the response has {} bytes", body.len());
+            if (status, body.as_str()) == wanted { Ok(()) } else { Err(format!("{status} {body}")) }
+        });
+    };
+    wait_for(&trial, (409, "\"running\""));
+    trial.kill(VICTIM);
+    wait_for(&trial, (202, ""));
     let failure = trial.wait("the end of the transfer", |_| {
         let output = round.output(DONOR);
         let line =
@@ -48,6 +57,7 @@ fn a_database_only_goes_to_the_registered_url_of_a_member() {
     assert!(failure.contains(&format!(r#""url":"{}""#, victim.peer_url())), "{failure}");
     stranger.set_nonblocking(true).unwrap();
     assert_eq!(stranger.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
+    trial.launch(VICTIM);
     round.heal(&mut trial, Outcome::Harmless);
     trial.judge();
 }
