@@ -72,7 +72,9 @@ pub(crate) fn rows(data: &[u8]) {
             read(&machine);
         }
     }
-    storage.close().expect("it is closed");
+    // A row that cannot be decoded stops the storage.
+    let is_corrupt = storage.check_not_corrupt().is_err();
+    assert_eq!(storage.close().is_err(), is_corrupt, "only a corrupt storage fails to close");
 }
 
 fn read(machine: &Machine) {
