@@ -69,7 +69,7 @@ pub struct Running {
     pub coordinator: Option<MemberId>,
     /// The members with which this one had direct contact in its last round.
     pub hears: Vec<MemberId>,
-    /// What this member knows about the autopilots of the others.
+    /// This member's knowledge about the autopilots of the others.
     #[serde(default)]
     pub roster: Roster,
     /// See [`View::progress`](crate::View::progress).

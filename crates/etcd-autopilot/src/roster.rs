@@ -1,4 +1,4 @@
-//! Which members have an autopilot.
+//! The record of the members that have an autopilot.
 
 use std::collections::BTreeMap;
 

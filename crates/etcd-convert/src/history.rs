@@ -1,4 +1,4 @@
-//! What the files of a stopped, possibly damaged member say about its history.
+//! Reads the timeline from the files of a stopped, possibly damaged member.
 
 use std::path::Path;
 use std::{fs, io};

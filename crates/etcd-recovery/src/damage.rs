@@ -1,4 +1,4 @@
-//! What counts as damage.
+//! The kinds of damage, and the facts that prove it.
 
 use std::fmt;
 

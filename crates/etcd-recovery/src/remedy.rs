@@ -1,4 +1,4 @@
-//! What a member does about damage.
+//! The remedies for damage.
 
 use crate::Part;
 

@@ -36,7 +36,7 @@ pub(crate) struct CheckedFile {
     latch: OnceLock<Arc<Latch>>,
 }
 
-/// What the file should contain.
+/// The expected content of the file.
 #[derive(Default)]
 struct Expected {
     len: u64,

@@ -29,7 +29,7 @@ pub struct Salvage {
     damage: Vec<Corruption>,
 }
 
-/// What a [`Salvage`] finds at one place of a bucket.
+/// The result of a [`Salvage`] at one place of a bucket.
 #[derive(Debug)]
 pub enum Found<'a> {
     /// A row that matches its checksum.

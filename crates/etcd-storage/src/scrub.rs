@@ -27,7 +27,7 @@ const DICTIONARIES: u32 = 1;
 const PAGES: u32 = 2;
 const FIRST_BUCKET: u32 = 3;
 
-/// How far a pass has come. The default is its beginning. It stays valid across restarts and defragmentations.
+/// The progress of a pass. The default is its beginning. It stays valid across restarts and defragmentations.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ScrubPosition(Position);
 

@@ -14,7 +14,7 @@
 
 use crate::encode::{kind, length_word};
 
-/// What the markers of a segment say about the bytes after its last record.
+/// The state of a segment's markers, which applies to the bytes after its last record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Markers {
     /// The number of markers in the newest run.

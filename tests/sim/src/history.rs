@@ -1,4 +1,4 @@
-//! What the simulation knows about the entries that a member has applied.
+//! The simulation's record of the entries that a member has applied.
 
 use std::rc::Rc;
 

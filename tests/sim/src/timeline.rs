@@ -1,4 +1,4 @@
-//! How a member publishes itself, and gets its timeline.
+//! A member publishes itself, and gets its timeline.
 
 use etcd_consensus::RecoveredLog;
 use etcd_membership::{MemberId, Timeline, TimelineId};

@@ -28,7 +28,7 @@ pub struct LostLog {
     pub last: u64,
 }
 
-/// What this member has acknowledged since its start.
+/// The acknowledgements of this member since its start.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Acknowledged {
     /// The term at the start. Only in this term can an earlier process have acknowledged more.

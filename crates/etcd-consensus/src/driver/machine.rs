@@ -58,7 +58,7 @@ pub trait StateMachine: Send + 'static {
 pub struct Stop {
     /// The text for the operator.
     pub reason: String,
-    /// What must happen before the member starts again.
+    /// The kind of the failure. It decides the steps before the next start.
     pub kind: StopKind,
 }
 

@@ -31,7 +31,7 @@ pub struct Sighting {
     pub process: Process,
 }
 
-/// Where a member runs.
+/// The place at which a member runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Place {
     /// At its own peer URL. It need not look again.

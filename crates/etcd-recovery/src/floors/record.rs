@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Floor;
 
-/// What a member keeps over restarts.
+/// The floors and members that a member keeps over restarts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     /// The cluster that the floors belong to.

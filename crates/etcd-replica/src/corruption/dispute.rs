@@ -83,7 +83,7 @@ impl Checker {
 
     async fn settle(&self) -> Result<(), Error> {
         self.replica.linearize().await?;
-        // Nobody has a hash for the revisions of a member that has more than all others.
+        // This member may be ahead of all peers. They only have hashes up to their own revision.
         let newest = self
             .peer_hashes(0)
             .await

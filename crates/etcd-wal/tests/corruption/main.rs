@@ -1,4 +1,4 @@
-//! What counts as corruption, and who finds it: a start, `verify`, `inspect`, or the scrubber of an open log.
+//! The kinds of corruption, and the calls that find them: a start, `verify`, `inspect`, or the scrubber of an open log.
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking, in its helpers too")]
 
 #[path = "../common/mod.rs"]

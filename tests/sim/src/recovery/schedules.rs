@@ -69,7 +69,7 @@ pub enum Role {
     Learner,
 }
 
-/// What else happens when a member is damaged.
+/// The other event at the time of the damage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Moment {
     /// Nothing.

@@ -50,7 +50,7 @@ pub(super) enum Outcome {
     Newcomer,
 }
 
-/// What some kinds of damage need from an earlier moment.
+/// The earlier state that some kinds of damage need.
 pub(super) struct Earlier<'a> {
     /// An offset in the last segment of the log, after which many records were synced.
     pub(super) log_offset: u64,

@@ -39,7 +39,7 @@ fn lose_the_leader(trial: &mut Trial, damage: Damage) -> (Round, usize, usize) {
     let (victim, lagging) = ((leader + 1) % 3, (leader + 2) % 3);
     let mut round = Round::begin(trial, victim);
     round.prepare(trial, damage);
-    // Nobody can notice that a member only goes back to a time after the last witness has stopped.
+    // A rollback is not noticed if it goes back to a time after the stop of the last witness.
     trial.wait_for_floor(lagging, victim, round.ids[victim]);
     trial.kill(lagging);
     trial.load.wait_for_responses(25);
