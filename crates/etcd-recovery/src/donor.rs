@@ -13,7 +13,7 @@ pub struct Request {
     /// The member.
     pub member_id: MemberId,
     /// The timeline of the damaged database.
-    #[serde(with = "as_text")]
+    #[serde(with = "crate::timeline_text")]
     pub timeline: Timeline,
     /// The newest snapshot mark in the member's log. The entries up to it may be gone, so the database must have them.
     pub mark: u64,
@@ -99,20 +99,6 @@ fn knows_as_much(donor: Timeline, member: Timeline) -> bool {
         (None, Some(origin)) => origin == OriginId::EMPTY || donor.origin.is_some(),
         // A cluster with a member of Go's etcd may never get a timeline. The corrupt database is kept for good then.
         (None, None) => true,
-    }
-}
-
-mod as_text {
-    use etcd_membership::Timeline;
-    use serde::de::Error as _;
-    use serde::{Deserialize as _, Deserializer, Serializer};
-
-    pub(super) fn serialize<S: Serializer>(timeline: &Timeline, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(timeline)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Timeline, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(D::Error::custom)
     }
 }
 

@@ -16,7 +16,6 @@ mod report;
 mod table;
 #[cfg(test)]
 mod tests;
-mod timeline_text;
 
 pub use floor::Floor;
 pub use place::{Locator, Place, Process, Sighting};

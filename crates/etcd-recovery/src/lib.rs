@@ -32,6 +32,7 @@ mod hashes;
 mod remedy;
 mod repairs;
 mod status;
+mod timeline_text;
 mod wait;
 
 pub use damage::{Damage, Fault, Inventory, Part, trusts_leader};

@@ -16,7 +16,7 @@ pub struct Process {
     /// A random number that is drawn at the start.
     pub run: u64,
     /// The timeline of its data.
-    #[serde(with = "super::timeline_text")]
+    #[serde(with = "crate::timeline_text")]
     pub timeline: Timeline,
 }
 

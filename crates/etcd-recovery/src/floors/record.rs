@@ -20,7 +20,7 @@ pub struct Record {
     /// The cluster that the floors belong to.
     pub cluster: ClusterId,
     /// The timeline that the floors belong to.
-    #[serde(with = "super::timeline_text")]
+    #[serde(with = "crate::timeline_text")]
     pub timeline: Timeline,
     /// The member that has stored them.
     pub local: MemberId,

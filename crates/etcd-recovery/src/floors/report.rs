@@ -14,7 +14,7 @@ pub struct Report {
     /// The cluster of the sender.
     pub cluster: ClusterId,
     /// The timeline of the sender.
-    #[serde(with = "super::timeline_text")]
+    #[serde(with = "crate::timeline_text")]
     pub timeline: Timeline,
     /// The sender.
     pub from: MemberId,
